@@ -3,7 +3,7 @@ import { buffer } from 'node:stream/consumers'
 import { filter, firstValueFrom, lastValueFrom, map, take, toArray } from 'rxjs'
 import { raft, type Storage, type Transport } from 'rxraft'
 import { Table } from 'rxraft/table'
-import type { Series } from '../../tools/sim/values/versions.ts'
+import type { Series } from '../lib/table/values/versions.ts'
 
 export { Table }
 

@@ -7,7 +7,6 @@ import { presets } from '../../extensions/testing/simulation/application/presets
 import { simulate } from '../../extensions/testing/simulation/simulate.ts'
 import { failures, scenarios } from '../sim/replicas/runs.ts'
 import { simulateEverything } from '../sim/everything.ts'
-import { failingCase } from '../sim/values/cases.ts'
 import type { Setting } from './mutant.ts'
 
 /** What to look through. */
@@ -88,10 +87,8 @@ async function huntIndexes(seeds: readonly number[]): Promise<Catch | null> {
 }
 
 const asked = JSON.parse(process.argv[2]!) as Hunt
-const { replicas } = asked.setting
+const { replicas, indexes } = asked.setting
 const name = (Object.keys(presets) as PresetName[]).find((it) => asked.setting[it] === true)
-const { values, indexes } = asked.setting
 const huntCluster = () => (name ? huntApplication(name, asked) : hunt(asked))
-const huntSeeds = () =>
-  values ? failingCase(values) : indexes ? huntIndexes(asked.seeds) : huntCluster()
+const huntSeeds = () => (indexes ? huntIndexes(asked.seeds) : huntCluster())
 console.log(JSON.stringify(await (replicas ? huntReplicas(asked.seeds, replicas) : huntSeeds())))

@@ -25,8 +25,10 @@ export async function huntInSpec(
   limit: number,
 ): Promise<Catch | null> {
   const args = ['node_modules/vitest/vitest.mjs', 'run', spec, '--bail=1', '--reporter=json']
+  const words = mutant?.setting?.tests
+  if (words !== undefined) args.push(`--testNamePattern=${words.replace(/\W/g, '\\$&')}`)
   const env = { ...process.env, MUTANT: mutant ? JSON.stringify(mutant) : '' }
-  const child = startNode([...args, ...CACHE], { cwd: root, env })
+  const child = startNode([...args, ...CACHE], { cwd: root, env, detached: true })
   const { signal } = await child.endWithin(limit * 1000)
   if (signal !== null) throw new Error(`no result within ${limit} s`)
   const line = child.stdout.split('\n').find((it) => it.startsWith('{"num')) ?? '{}'

@@ -1,14 +1,16 @@
 /** Plants one defect after another in a copy of the engine and shows that the simulator notices. */
 import { parse, type Options } from './options.ts'
 import { trial, type Verdict } from './trial.ts'
+import { unknownNames } from './unknownNames.ts'
 
 /** Tries each mutant, some at a time, and prints each result as soon as it is known. */
 async function tryAll(options: Options): Promise<Verdict[]> {
   const verdicts: Verdict[] = []
   const waiting = [...options.mutants]
+  const unknown = await unknownNames(options.mutants)
   const work = async (): Promise<void> => {
     for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
-      const verdict = await trial(next, options)
+      const verdict = await trial(next, options, unknown.get(next))
       verdicts.push(verdict)
       console.log(line(verdict))
     }
@@ -33,9 +35,15 @@ async function run(options: Options): Promise<boolean> {
     .map(({ mutant }) => mutant.name)
   const caught = verdicts.length - missed.length
   console.log(`${caught} of ${verdicts.length} caught; the engine without them passes those seeds`)
+  const again = missed.map((name) => `--only ${name}`).join(' ')
+  if (missed.length > 0)
+    console.log(`To search longer: npm run mutants -- --seeds ${4 * options.seeds} ${again}`)
   if (options.json) console.log(JSON.stringify({ mutants: verdicts.length, caught, missed }))
   return missed.length === 0
 }
+
+// Each child would parse these certificates at its start, and none needs them.
+delete process.env['NODE_EXTRA_CA_CERTS']
 
 // A hunt that hangs must not outlive the search.
 process.once('SIGINT', () => process.exit(130))

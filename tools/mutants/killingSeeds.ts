@@ -1,21 +1,17 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { dirname } from 'node:path'
+import { join } from 'node:path'
 
-const FILE = 'data/mutants.json'
+/** Has a file for each mutant, so that shards can run side by side. */
+const FOLDER = 'data/mutants'
 
-type Seeds = Partial<Record<string, number>>
-
-const load = (): Seeds =>
-  existsSync(FILE) ? (JSON.parse(readFileSync(FILE, 'utf8')) as Seeds) : {}
-
-/** The seeds from 1 to `count`. The one that last caught the mutant comes first: it often does so again. */
+/** The seeds from 1 to `count`. The one that last caught the mutant comes before them: it often does so again. */
 export function seedsFor(name: string, count: number): readonly number[] {
-  const last = load()[name]
-  const seeds = Array.from({ length: count }, (_, i) => i + 1)
-  return [...seeds.filter((seed) => seed === last), ...seeds.filter((seed) => seed !== last)]
+  const file = join(FOLDER, name)
+  const last = existsSync(file) ? [Number(readFileSync(file, 'utf8'))] : []
+  return [...new Set([...last, ...Array.from({ length: count }, (_, i) => i + 1)])]
 }
 
 export function rememberSeed(name: string, seed: number): void {
-  mkdirSync(dirname(FILE), { recursive: true })
-  writeFileSync(FILE, JSON.stringify({ ...load(), [name]: seed }, undefined, 1))
+  mkdirSync(FOLDER, { recursive: true })
+  writeFileSync(join(FOLDER, name), String(seed))
 }

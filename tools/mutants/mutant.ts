@@ -42,10 +42,10 @@ export interface Setting {
   readonly replicas?: string
   /** Runs `tools/sim/indexRun.ts` instead, which needs no cluster. */
   readonly indexes?: boolean
-  /** Runs this spec instead, for a rule about edits of the application's code. */
+  /** Runs this spec instead, for a rule that the simulator does not check. */
   readonly spec?: string
-  /** Runs the cases of `tools/sim/values` with these words in their names instead. */
-  readonly values?: string
+  /** Runs only the tests of `spec` with these words in their titles. */
+  readonly tests?: string
   /** Virtual seconds of faults. */
   readonly seconds?: number
   /** Founders that are witnesses. */

@@ -1,5 +1,7 @@
 import type { Mutant } from './mutant.ts'
 
+const spec = 'spec/lib/table/values.slow.spec.ts'
+
 /** Defects of tables and iterators in streams and results. */
 export const tableValues: readonly Mutant[] = [
   {
@@ -9,7 +11,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/table/changeFeed.ts',
     find: 'this.#shared?.isBusy !== false',
     replace: 'this.#shared === undefined',
-    setting: { values: 'all$ gives all' },
+    setting: { spec, tests: 'all$ gives all' },
   },
   {
     name: 'newcomer-gets-shared-changes',
@@ -18,7 +20,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/table/changeFeed.ts',
     find: 'if (own === undefined) subscriber.next(change)',
     replace: 'subscriber.next(change)',
-    setting: { values: 'all$ gives all' },
+    setting: { spec, tests: 'all$ gives all' },
   },
   {
     name: 'newcomer-completes-early',
@@ -27,7 +29,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/table/changeFeed.ts',
     find: 'if (own?.isBusy !== true) subscriber.complete()',
     replace: 'subscriber.complete()',
-    setting: { values: 'all$ gives all' },
+    setting: { spec, tests: 'all$ gives all' },
   },
   {
     name: 'newcomer-waits-for-a-table',
@@ -36,7 +38,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/table/changeFeed.ts',
     find: ' ?? this.rows.latest',
     replace: '',
-    setting: { values: 'only a row has seen' },
+    setting: { spec, tests: 'only a row has seen' },
   },
   {
     name: 'newcomer-never-joins',
@@ -45,7 +47,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/table/changeFeed.ts',
     find: '      own = undefined\n      moves.unsubscribe()\n',
     replace: '',
-    setting: { values: 'share one comparison' },
+    setting: { spec, tests: 'share one comparison' },
   },
   {
     name: 'late-subscriber-lacks-rows',
@@ -54,7 +56,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/table/rowsOf.ts',
     find: '? feed.all$ : feed.changes$',
     replace: '? feed.changes$ : feed.changes$',
-    setting: { values: 'after startWith' },
+    setting: { spec, tests: 'after startWith' },
   },
   {
     name: 'upgrade-counts-as-placeholder',
@@ -63,7 +65,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/table/rowsOf.ts',
     find: ' && beginsWithoutRows(tables$)',
     replace: '',
-    setting: { values: 'no present rows' },
+    setting: { spec, tests: 'no present rows' },
   },
   {
     name: 'row-begins-absent',
@@ -72,7 +74,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/table/rowsOf.ts',
     find: 'withoutPlaceholder(tables$)',
     replace: 'tables$',
-    setting: { values: 'row begins' },
+    setting: { spec, tests: 'row begins' },
   },
   {
     name: 'row-compares-with-oldest',
@@ -81,7 +83,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/table/rowsOf.ts',
     find: '!isSameRow(last, (last = row))',
     replace: '!isSameRow(last, row) && ((last = row), true)',
-    setting: { values: 'read once' },
+    setting: { spec, tests: 'read once' },
   },
   {
     name: 'page-keeps-row-that-left',
@@ -108,7 +110,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/table/sameRow.ts',
     find: 'b[name] === undefined || ',
     replace: '',
-    setting: { values: 'rows compare' },
+    setting: { spec, tests: 'rows compare' },
   },
   {
     name: 'sum-proves-equality',
@@ -117,7 +119,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/table/sameRow.ts',
     find: 'keys?.every((key) => isSameRow(own.tree.get(key), other.tree.get(key), depth))',
     replace: 'keys?.every(() => true)',
-    setting: { values: 'inner tables' },
+    setting: { spec, tests: 'inner tables' },
   },
   {
     name: 'sums-are-ignored',
@@ -126,7 +128,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/table/sameRow.ts',
     find: ' || haveOtherSums(own, other)',
     replace: '',
-    setting: { values: 'inner tables' },
+    setting: { spec, tests: 'inner tables' },
   },
   {
     name: 'trails-are-ignored',
@@ -135,7 +137,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/table/sameRow.ts',
     find: 'keys.push(a.key!)',
     replace: 'if (keys.push(a.key!) > 0) return undefined',
-    setting: { values: 'inner tables' },
+    setting: { spec, tests: 'inner tables' },
   },
   {
     name: 'equal-tables-are-forgotten',
@@ -144,7 +146,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/table/sameRow.ts',
     find: 'if (isSame) tokens.set(a, token).set(b, token)',
     replace: '',
-    setting: { values: 'read once' },
+    setting: { spec, tests: 'read once' },
   },
   {
     name: 'live-query-reads-tables',
@@ -153,7 +155,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'node/streams/contents.ts',
     find: ', (table) => tables.push(table))',
     replace: ')',
-    setting: { values: 'live query of a table' },
+    setting: { spec, tests: 'live query of a table' },
   },
   {
     name: 'live-query-ignores-tables',
@@ -162,7 +164,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'node/streams/contents.ts',
     find: ' && isSameRow(a, b)',
     replace: '',
-    setting: { values: 'live query of a table' },
+    setting: { spec, tests: 'live query of a table' },
   },
   {
     name: 'live-query-ignores-iterators',
@@ -171,7 +173,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'node/streams/resultViews.ts',
     find: 'withItems(state)',
     replace: 'state',
-    setting: { values: 'a query returns' },
+    setting: { spec, tests: 'a query returns' },
   },
   {
     name: 'subscribers-share-iterator',
@@ -180,7 +182,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'node/streams/resultViews.ts',
     find: 'rewound(state, copyState)',
     replace: 'state',
-    setting: { values: 'a query returns' },
+    setting: { spec, tests: 'a query returns' },
   },
   {
     name: 'subscribers-share-items',
@@ -189,7 +191,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'node/streams/resultViews.ts',
     find: 'rewound(state, copyState)',
     replace: 'rewound(state)',
-    setting: { values: 'their own items' },
+    setting: { spec, tests: 'their own items' },
   },
   {
     name: 'reset-iterator-is-single-use',
@@ -198,7 +200,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'node/streams/readView.ts',
     find: "'query' in of ? resultView(found) : found",
     replace: 'found',
-    setting: { values: 'a query returns' },
+    setting: { spec, tests: 'a query returns' },
   },
   {
     name: 'retry-gets-used-iterator',
@@ -207,7 +209,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/results/kept.ts',
     find: 'UNKEPT : rewound(result)',
     replace: 'UNKEPT : result',
-    setting: { values: 'a retry of a command' },
+    setting: { spec, tests: 'a retry of a command' },
   },
   {
     name: 'missed-iterator-is-kept',
@@ -216,7 +218,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/results/kept.ts',
     find: '? UNKEPT : rewound',
     replace: '? result : rewound',
-    setting: { values: 'a hidden iterator counts' },
+    setting: { spec, tests: 'a hidden iterator counts' },
   },
   {
     name: 'missed-iterator-is-stored',
@@ -225,7 +227,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/results/kept.ts',
     find: ' || isSingleUse(part)',
     replace: '',
-    setting: { values: 'in no snapshot' },
+    setting: { spec, tests: 'in no snapshot' },
   },
   {
     name: 'missed-iterator-is-journalled',
@@ -234,7 +236,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'node/machines/durable/journal.ts',
     find: 'contains(requests, isSingleUse) ? undefined : ',
     replace: '',
-    setting: { values: 'row of a journal' },
+    setting: { spec, tests: 'row of a journal' },
   },
   {
     name: 'request-iterator-is-single-use',
@@ -243,7 +245,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'node/machines/common/deduplication.ts',
     find: '    shareResult(outcome)\n',
     replace: '',
-    setting: { values: 'a retry of a command' },
+    setting: { spec, tests: 'a retry of a command' },
   },
   {
     name: 'command-iterator-is-single-use',
@@ -252,7 +254,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'node/machines/common/waiting.ts',
     find: "if (isApplied && kind === 'command') shareResult(one)",
     replace: '',
-    setting: { values: 'each attempt' },
+    setting: { spec, tests: 'each attempt' },
   },
   {
     name: 'attempts-share-iterator',
@@ -261,7 +263,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'node/streams/consumerWork.ts',
     find: 'rewound(own.result, copyState)',
     replace: 'own.result',
-    setting: { values: 'each attempt' },
+    setting: { spec, tests: 'each attempt' },
   },
   {
     name: 'sessions-store-long-iterators',
@@ -270,7 +272,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'node/machines/common/sessionPieces.ts',
     find: 'isStorable(value) ? writer.encode(value) : undefined',
     replace: 'writer.encode(value)',
-    setting: { values: 'leaves out' },
+    setting: { spec, tests: 'leaves out' },
   },
   {
     name: 'outbox-stores-long-iterators',
@@ -279,7 +281,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'node/machines/common/waiting.ts',
     find: 'if (isStorable(result)) return result',
     replace: 'if (batch.count > 0) return result',
-    setting: { values: 'leaves out' },
+    setting: { spec, tests: 'leaves out' },
   },
   {
     name: 'unstored-result-is-undefined',
@@ -288,7 +290,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'node/streams/pages.ts',
     find: 'lost.has(index)',
     replace: 'lost.has(-1)',
-    setting: { values: 'leaves out' },
+    setting: { spec, tests: 'leaves out' },
   },
   {
     name: 'outbox-drops-unstored-results',
@@ -297,7 +299,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'node/machines/common/outbox.ts',
     find: 'if (unstored.size > 0) this.#unstored.set(parcel, unstored)',
     replace: '',
-    setting: { values: 'a consumer that is behind' },
+    setting: { spec, tests: 'a consumer that is behind' },
   },
   {
     name: 'unstored-results-are-free',
@@ -306,7 +308,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'node/machines/common/outbox.ts',
     find: 'UNSTORED_BYTES = 32 * 1024',
     replace: 'UNSTORED_BYTES = 0',
-    setting: { values: 'without a consumer' },
+    setting: { spec, tests: 'without a consumer' },
   },
   {
     name: 'part-needs-all-results',
@@ -315,7 +317,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'node/streams/pages.ts',
     find: 'results && reads(commit.command)',
     replace: 'results',
-    setting: { values: 'consumer of a part' },
+    setting: { spec, tests: 'consumer of a part' },
   },
   {
     name: 'table-changes-below-their-level',
@@ -324,7 +326,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/results/stored.ts',
     find: "!allows(this.level, 'tableChangesInResults')",
     replace: "!allows(4, 'tableChangesInResults')",
-    setting: { values: 'format of level 3' },
+    setting: { spec, tests: 'format of level 3' },
   },
   {
     name: 'sessions-store-whole-tables',
@@ -333,7 +335,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'node/machines/common/travel.ts',
     find: 'sessions.list(), facts.seal',
     replace: 'sessions.list(), 0',
-    setting: { values: 'format of level 4' },
+    setting: { spec, tests: 'format of level 4' },
   },
   {
     name: 'snapshot-parcel-stores-whole-tables',
@@ -342,7 +344,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'node/machines/common/ways.ts',
     find: 'outbox.piece(seal)',
     replace: 'outbox.piece(0)',
-    setting: { values: 'format of level 4' },
+    setting: { spec, tests: 'format of level 4' },
   },
   {
     name: 'full-parcel-stores-whole-tables',
@@ -351,7 +353,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'node/machines/common/facts.ts',
     find: 'maxLagBytes, facts.seal)',
     replace: 'maxLagBytes, 0)',
-    setting: { values: 'format of level 4' },
+    setting: { spec, tests: 'format of level 4' },
   },
   {
     name: 'waiting-row-stores-whole-tables',
@@ -360,7 +362,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'node/machines/common/ways.ts',
     find: '?? [], seal)',
     replace: '?? [], 0)',
-    setting: { values: 'format of level 4' },
+    setting: { spec, tests: 'format of level 4' },
   },
   {
     name: 'stored-table-keeps-deleted-rows',
@@ -369,7 +371,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/results/stored.ts',
     find: 'table.without(key)',
     replace: 'table',
-    setting: { values: 'with deleted rows' },
+    setting: { spec, tests: 'with deleted rows' },
   },
   {
     name: 'restored-tables-share-nothing',
@@ -378,7 +380,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/results/stored.ts',
     find: '    return table\n',
     replace: '    return tableOfParts(partsOfTable(table))\n',
-    setting: { values: 'only the changed rows' },
+    setting: { spec, tests: 'only the changed rows' },
   },
   {
     name: 'stored-tables-ignore-trails',
@@ -387,7 +389,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/results/bases.ts',
     find: 'this.#byTrail(table, table.size / 2) ?? ',
     replace: '',
-    setting: { values: 'only the changed rows' },
+    setting: { spec, tests: 'only the changed rows' },
   },
   {
     name: 'stored-table-takes-a-far-base',
@@ -396,7 +398,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/results/bases.ts',
     find: '[this.#byStep.get(step)!, ...this.#recent]',
     replace: '[this.#byStep.get(step)!]',
-    setting: { values: 'only the changed rows' },
+    setting: { spec, tests: 'only the changed rows' },
   },
   {
     name: 'stored-table-needs-a-recent-base',
@@ -405,7 +407,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/results/bases.ts',
     find: '[this.#byStep.get(step)!, ...this.#recent]',
     replace: 'this.#recent',
-    setting: { values: 'began as one' },
+    setting: { spec, tests: 'began as one' },
   },
   {
     name: 'stored-tables-need-a-trail',
@@ -414,7 +416,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/results/bases.ts',
     find: ' ?? this.#byRows(table, table.size / 2)',
     replace: '',
-    setting: { values: 'with added rows' },
+    setting: { spec, tests: 'with added rows' },
   },
   {
     name: 'small-tables-displace-bases',
@@ -423,7 +425,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/results/bases.ts',
     find: 'MIN_RECENT_ROWS = 64',
     replace: 'MIN_RECENT_ROWS = 0',
-    setting: { values: 'behind many small' },
+    setting: { spec, tests: 'behind many small' },
   },
   {
     name: 'stored-row-is-only-similar',
@@ -432,7 +434,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/results/bases.ts',
     find: '!isExactCopy(before, after)',
     replace: '!isSameRow(before, after)',
-    setting: { values: 'order of fields' },
+    setting: { spec, tests: 'order of fields' },
   },
   {
     name: 'stored-table-takes-other-indexes',
@@ -441,7 +443,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/results/bases.ts',
     find: ' || !haveSameIndexes(base, table)',
     replace: '',
-    setting: { values: 'order of fields' },
+    setting: { spec, tests: 'order of fields' },
   },
   {
     name: 'unrelated-table-is-stored-as-changes',
@@ -450,7 +452,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/results/bases.ts',
     find: 'as Key) > limit',
     replace: 'as Key) > Infinity',
-    setting: { values: 'unrelated table' },
+    setting: { spec, tests: 'unrelated table' },
   },
   {
     name: 'unfit-result-costs-whole-tables',
@@ -459,7 +461,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'node/machines/common/waiting.ts',
     find: 'reader.decode(writer.encode(result))',
     replace: 'codec.decode(codec.encode(result))',
-    setting: { values: 'cannot be encoded' },
+    setting: { spec, tests: 'cannot be encoded' },
   },
   {
     name: 'failed-result-drops-records',
@@ -468,6 +470,6 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/results/stored.ts',
     find: '    const value = this.#withNumbers(result)',
     replace: '    this.#records.length = 0\n    const value = this.#withNumbers(result)',
-    setting: { values: 'cannot be encoded' },
+    setting: { spec, tests: 'cannot be encoded' },
   },
 ]

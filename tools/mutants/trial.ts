@@ -5,7 +5,6 @@ import { huntInSpec } from './inSpecs.ts'
 import { rememberSeed, seedsFor } from './killingSeeds.ts'
 import type { Mutant } from './mutant.ts'
 import type { Options } from './options.ts'
-import { unknownNames } from './unknownNames.ts'
 
 /** The result for one mutant. */
 export interface Verdict {
@@ -21,7 +20,11 @@ export interface Verdict {
  * Plants one mutant and looks for the first seed that shows it; the engine without it must pass that seed,
  * or it was not the defect that was caught.
  */
-export async function trial(mutant: Mutant, options: Options): Promise<Verdict> {
+export async function trial(
+  mutant: Mutant,
+  options: Options,
+  unknownName?: string,
+): Promise<Verdict> {
   const began = performance.now()
   const verdict = (result: Partial<Verdict>): Verdict => ({
     mutant,
@@ -31,8 +34,8 @@ export async function trial(mutant: Mutant, options: Options): Promise<Verdict> 
     took: (performance.now() - began) / 1000,
   })
   try {
-    const [unknown] = unknownNames(mutant)
-    if (unknown !== undefined) return verdict({ missed: `its replacement is stale: ${unknown}` })
+    if (unknownName !== undefined)
+      return verdict({ missed: `its replacement is stale: ${unknownName}` })
     const { spec } = mutant.setting ?? {}
     if (spec !== undefined) return verdict(await trialInSpec(spec, mutant, options.limit))
     const hunt = huntFor(mutant, options, seedsFor(mutant.name, options.seeds))

@@ -1,4 +1,10 @@
+// Tables and iterators in streams and results.
 import { it } from 'vitest'
-import { cases } from '../../../tools/sim/values/cases.ts'
+import { comparisonCases } from './values/comparisonCases.ts'
+import { iteratorCases } from './values/iteratorCases.ts'
+import { resultCases } from './values/resultCases.ts'
+import { rowCases } from './values/rowCases.ts'
+import { storedCases } from './values/storedCases.ts'
 
-it.each(Object.keys(cases))('%s', (name) => cases[name]!())
+for (const cases of [rowCases, comparisonCases, iteratorCases, resultCases, storedCases])
+  for (const [name, run] of Object.entries(cases)) it(name, run)

@@ -1,9 +1,12 @@
-import { readFileSync } from 'node:fs'
+import { readFileSync, rmSync } from 'node:fs'
 import { transform } from 'esbuild'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { plant, type Mutant } from '../../../tools/mutants/mutant.ts'
 import { mutants } from '../../../tools/mutants/table.ts'
 import { trial } from '../../../tools/mutants/trial.ts'
+import { rememberSeed, seedsFor } from '../../../tools/mutants/killingSeeds.ts'
+import { parse, type Options } from '../../../tools/mutants/options.ts'
+import { unknownNames } from '../../../tools/mutants/unknownNames.ts'
 
 const compiled = async (source: string): Promise<string> =>
   (await transform(source, { loader: 'ts' })).code
@@ -34,6 +37,26 @@ describe('the mutants', () => {
   })
 })
 
+describe('a run', () => {
+  test('has each mutant in exactly one shard', () => {
+    const all = [1, 2, 3].flatMap((i) => (parse(['--shard', `${i}/3`]) as Options).mutants)
+    expect([all.length, new Set(all).size]).toEqual([mutants.length, mutants.length])
+  })
+
+  test.each(['0/3', '4/3', '3', '1/9999'])('refuses the shard %s', (shard) => {
+    expect(() => parse(['--shard', shard])).toThrow(`--shard is ${shard}`)
+  })
+
+  test.each([
+    [2, [2, 1, 3]],
+    [9, [9, 1, 2, 3]],
+  ])('tries all other seeds after the recorded seed %i', (seed, expected) => {
+    onTestFinished(() => rmSync('data/mutants/of-a-spec'))
+    rememberSeed('of-a-spec', seed)
+    expect(seedsFor('of-a-spec', 3)).toEqual(expected)
+  })
+})
+
 describe('planting', () => {
   const mutant: Mutant = {
     name: 'off-by-one',
@@ -51,7 +74,9 @@ describe('planting', () => {
   test('counts a replacement with an unknown name as missed, though it crashes the engine', async () => {
     const stale = { ...mutants[0]!, replace: `renamed(); ${mutants[0]!.replace}` }
     const options = { mutants, seeds: 1, nodes: 3, seconds: 1, limit: 20, workers: 1, json: false }
-    const { missed } = await trial(stale, options)
+    const unknown = await unknownNames([mutants[0]!, stale])
+    expect([...unknown.keys()]).toEqual([stale])
+    const { missed } = await trial(stale, options, unknown.get(stale))
     expect(missed).toBe("its replacement is stale: Cannot find name 'renamed'.")
   })
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { BehaviorSubject, NEVER, of, startWith, Subject, VirtualTimeScheduler } from 'rxjs'
 import type { Observable } from 'rxjs'
-import { rowsOf, Table, type RowChange } from '../../../lib/table/index.ts'
+import { rowsOf, Table, type RowChange } from '../../../../lib/table/index.ts'
 import { collect, countReads, eachOf, numbered, type Cases, type Numbered } from './support.ts'
 
 type Changes = Observable<RowChange<number, { readonly n: number }>>

@@ -1,5 +1,5 @@
 // Series of tables as commands return them, for the cases and specs of stored results.
-import { Table } from '../../../lib/table/index.ts'
+import { Table } from '../../../../lib/table/index.ts'
 
 export const ROWS = 2000
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { combine, partsOf } from '../../../node/main.ts'
+import { combine, partsOf } from '../../../../node/main.ts'
 import { collect, eachOf, numbered, Server, type Cases } from './support.ts'
 
 const iterator = (items: number) => numbered(items).values()

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { Journal } from '../../../node/machines/durable/journal.ts'
-import { combine } from '../../../node/main.ts'
+import { Journal } from '../../../../node/machines/durable/journal.ts'
+import { combine } from '../../../../node/main.ts'
 import { collect, eachOf, numbered, Server, type Cases, type Numbered } from './support.ts'
 
 type Items = IterableIterator<{ n: number }>

@@ -1,12 +1,12 @@
 import type { Observable } from 'rxjs'
-import { memory } from '../../../adapters/storage/memory.ts'
-import { network } from '../../../adapters/transport/memory.ts'
-import { VirtualClock } from '../../../extensions/testing/simulation/time/virtualClock.ts'
-import { TABLE } from '../../../lib/protocol/support/tableMark.ts'
-import { Table } from '../../../lib/table/index.ts'
-import type { TableInternals } from '../../../lib/table/table.ts'
-import type { Machine } from '../../../lib/types/machine.ts'
-import { raft } from '../../../node/raft.ts'
+import { memory } from '../../../../adapters/storage/memory.ts'
+import { network } from '../../../../adapters/transport/memory.ts'
+import { VirtualClock } from '../../../../extensions/testing/simulation/time/virtualClock.ts'
+import { TABLE } from '../../../../lib/protocol/support/tableMark.ts'
+import { Table } from '../../../../lib/table/index.ts'
+import type { TableInternals } from '../../../../lib/table/table.ts'
+import type { Machine } from '../../../../lib/types/machine.ts'
+import { raft } from '../../../../node/raft.ts'
 
 export type Cases = Readonly<Record<string, () => void | Promise<void>>>
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { BehaviorSubject } from 'rxjs'
-import { TABLE } from '../../../lib/protocol/support/tableMark.ts'
-import { rowsOf, Table } from '../../../lib/table/index.ts'
-import { isSameRow } from '../../../lib/table/sameRow.ts'
+import { TABLE } from '../../../../lib/protocol/support/tableMark.ts'
+import { rowsOf, Table } from '../../../../lib/table/index.ts'
+import { isSameRow } from '../../../../lib/table/sameRow.ts'
 import { collect, countReads, eachOf, numbered, Server, type Cases } from './support.ts'
 import type { Numbered } from './support.ts'
 
