@@ -4,7 +4,7 @@ import { posix } from 'node:path'
 import { build } from 'tsup'
 import { DECLARATIONS, writeDeclarations } from './declarations.ts'
 import { withDeprecatedExports } from './deprecatedExports.ts'
-import { withoutDocComments } from './docComments.ts'
+import { compactScript } from './compactScript.ts'
 import { BOTH_FORMATS, LIBRARY, PAGES } from './entries.ts'
 import { licences } from './licences.ts'
 import { withNameableTypes } from './nameableTypes.ts'
@@ -23,7 +23,7 @@ if (hasTypes) writeDeclarations()
 await build({ silent: true, ...(!hasTypes && { dts: false }) })
 for (const path of readdirSync('dist', { recursive: true, encoding: 'utf8' })) {
   if (!/\.(d\.cts|c?js)$/.test(path)) continue
-  const rewrite = path.endsWith('.d.cts') ? withNameableTypes : withoutDocComments
+  const rewrite = path.endsWith('.d.cts') ? withNameableTypes : compactScript
   writeFileSync(`dist/${path}`, rewrite(readFileSync(`dist/${path}`, 'utf8')))
 }
 
