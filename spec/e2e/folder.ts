@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path'
 import { blocksOf } from '../docs/blocks.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
 import { Child } from '../../tools/rig/child.ts'
+import { Processes } from '../../tools/rig/processes.ts'
 import { cli } from './servers.ts'
 
 export type Variables = Readonly<Record<string, string>>
@@ -11,7 +12,7 @@ export type Variables = Readonly<Record<string, string>>
 /** A temporary folder in which shell commands find `rxraft`. */
 export class Folder {
   readonly path = mkdtempSync(join(tmpdir(), 'rxraft-folder-'))
-  readonly #shells: Child[] = []
+  readonly #shells = new Processes()
 
   constructor() {
     this.write('bin/rxraft', `#!/bin/sh\nexec '${process.execPath}' '${cli}' "$@"\n`, 0o755)
@@ -25,9 +26,7 @@ export class Folder {
   /** Begin a server with `exec`, so that signals reach it. */
   start(code: string, variables: Variables = {}): Child {
     const env = { ...variables, PATH: `${this.path}/bin:${process.env['PATH']}` }
-    const shell = new Child('sh', ['-ec', code], { cwd: this.path, env })
-    this.#shells.push(shell)
-    return shell
+    return this.#shells.add(code, new Child('sh', ['-ec', code], { cwd: this.path, env }))
   }
 
   /** Resolves with the standard output, and rejects if a command fails. */
@@ -39,12 +38,12 @@ export class Folder {
 
   /** Repeats an attempt until it resolves with something. Otherwise shows what the shells printed. */
   until<T>(attempt: () => Promise<T | false>): Promise<T> {
-    const instead = () => [...new Set(this.#shells.map(({ stderr }) => stderr))]
+    const instead = () => [...new Set(this.#shells.all.map(({ stderr }) => stderr))]
     return eventually(() => attempt().catch(() => undefined), String(attempt), { instead })
   }
 
   async close(): Promise<void> {
-    await Promise.all(this.#shells.map((shell) => shell.end()))
+    await this.#shells.killAll()
     rmSync(this.path, { recursive: true, force: true })
   }
 }

@@ -5,7 +5,8 @@ import { promisify } from 'node:util'
 import type { Page } from 'playwright-core'
 import { expect, onTestFinished } from 'vitest'
 import { freePorts } from '../../tools/rig/ports.ts'
-import { startNode, type Child } from '../../tools/rig/child.ts'
+import { startNode } from '../../tools/rig/child.ts'
+import { isReady, Processes } from '../../tools/rig/processes.ts'
 import { openRow, shows } from './browser/dashboard.ts'
 
 const IDS = ['a', 'b', 'c']
@@ -59,21 +60,15 @@ async function createShop(cwd: string, kind: string) {
   const urls = IDS.map((_, i) => `http://127.0.0.1:${ports[i]}`)
   const peers = Object.fromEntries(IDS.map((id, i) => [id, `127.0.0.1:${ports[3 + i]}`]))
   const env = { ...process.env, RXRAFT_TOKEN: TOKEN, RXRAFT_SERVERS: `${urls[1]}/raft` }
-  const children: Child[] = []
+  const processes = new Processes()
   const startOne = async (id: string, i: number) => {
     mkdirSync(join(cwd, kind), { recursive: true })
     const settings = JSON.stringify({ kind, id, peers, port: ports[i], data: `${kind}/${id}` })
-    const child = startNode(['shop.js', settings], { cwd, env })
-    children.push(child)
-    const isReady = () =>
-      fetch(`${urls[i]}/raft/readyz`).then(
-        ({ ok }) => ok,
-        () => false,
-      )
-    await child.until(isReady, `${id} to be ready`)
+    const child = processes.add(id, startNode(['shop.js', settings], { cwd, env }))
+    await child.until(() => isReady(`${urls[i]}/raft`), `${id} to be ready`)
   }
   const loseDisks = async () => {
-    await Promise.all(children.splice(0).map((child) => child.end()))
+    await processes.killAll()
     rmSync(join(cwd, kind), { recursive: true, force: true, maxRetries: 5 })
   }
   onTestFinished(loseDisks)

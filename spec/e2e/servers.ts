@@ -6,6 +6,7 @@ import { onTestFailed } from 'vitest'
 import { freePorts } from '../../tools/rig/ports.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
 import { Child, startNode, type ChildOptions, type Exit } from '../../tools/rig/child.ts'
+import { isReady, Processes } from '../../tools/rig/processes.ts'
 
 export const cli = fileURLToPath(new URL('../../dist/kv/cli.js', import.meta.url))
 
@@ -45,8 +46,8 @@ export interface Status {
 export class Servers {
   readonly ids = ['a', 'b', 'c'] as const
   readonly data = mkdtempSync(join(tmpdir(), 'rxraft-e2e-'))
-  readonly running = new Map<string, Server>()
-  readonly #started: Server[] = []
+  readonly #processes = new Processes<Server>()
+  readonly running = this.#processes.current
 
   private constructor(
     private readonly others: readonly string[],
@@ -66,7 +67,7 @@ export class Servers {
 
   /** Prints the output of all servers if the current test fails. */
   explainFailure(): void {
-    onTestFailed(() => this.#print())
+    onTestFailed(() => console.error(this.#processes.report()))
   }
 
   start(
@@ -109,9 +110,7 @@ export class Servers {
       peer: `http://127.0.0.1:${listen}`,
       data,
     })
-    this.running.set(id, server)
-    this.#started.push(server)
-    return server
+    return this.#processes.add(id, server)
   }
 
   /** The member as an argument of the command line. */
@@ -129,10 +128,8 @@ export class Servers {
     for (const id of this.ids) this.start(id, { args })
   }
 
-  async stop(id: string, signal: NodeJS.Signals): Promise<Exit> {
-    const server = this.running.get(id)!
-    this.running.delete(id)
-    return server.end(signal)
+  stop(id: string, signal: NodeJS.Signals): Promise<Exit> {
+    return this.#processes.end(id, signal)
   }
 
   /** Waits until all servers answer, and one leads and has applied what earlier leaders committed. */
@@ -145,15 +142,8 @@ export class Servers {
   }
 
   async close(): Promise<void> {
-    await Promise.all(this.#started.map((server) => server.end()))
+    await this.#processes.killAll()
     rmSync(this.data, { recursive: true, force: true })
-  }
-
-  /** Prints the output of all servers. */
-  #print(): void {
-    for (const server of this.#started) {
-      console.error(`${server.id} (exit code ${server.process.exitCode}):\n${server.output()}`)
-    }
   }
 
   #portsOf(id: string): [raft: number, http: number] {
@@ -182,15 +172,7 @@ export async function statusOf(server: Server): Promise<Status | undefined> {
 
 /** Waits until the server has a leader, and has caught up. */
 export const whenReady = ({ id, http }: Pick<Server, 'id' | 'http'>): Promise<unknown> =>
-  eventually(
-    () =>
-      fetch(`${http}/readyz`).then(
-        ({ ok }) => ok,
-        () => false,
-      ),
-    `${id} to be ready`,
-    { within: 60_000 },
-  )
+  eventually(() => isReady(http), `${id} to be ready`, { within: 60_000 })
 
 export const whenApplied = (server: Server, index: number): Promise<unknown> =>
   eventually(

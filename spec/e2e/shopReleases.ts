@@ -2,7 +2,8 @@ import { cpSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync
 import { join, resolve } from 'node:path'
 import { build } from 'esbuild'
 import { freePorts } from '../../tools/rig/ports.ts'
-import { startNode, type Child } from '../../tools/rig/child.ts'
+import { startNode } from '../../tools/rig/child.ts'
+import { isReady, Processes } from '../../tools/rig/processes.ts'
 import { forTest } from '../support/forTest.ts'
 
 export const EXAMPLE = resolve('examples/shop')
@@ -66,23 +67,18 @@ export async function shopServers(folder: string) {
       SECRET: 'a secret that only this spec uses',
       RXRAFT_TOKEN: TOKEN,
     }
-    const children: Child[] = []
-    const isReady = () =>
-      fetch(`${url}/raft/readyz`).then(
-        ({ ok }) => ok,
-        () => false,
-      )
+    const processes = new Processes()
     const start = async (release: string): Promise<void> => {
       const child = startNode([join(release, 'server.js')], { env })
-      children.push(forTest(child))
-      await child.until(isReady, `${directory} to be ready`)
+      processes.add(url, forTest(child))
+      await child.until(() => isReady(`${url}/raft`), `${directory} to be ready`)
     }
     return {
       url,
       directory,
       start,
-      kill: (signal?: NodeJS.Signals) => children.at(-1)!.end(signal),
-      log: () => children.map(({ stderr }) => stderr).join(''),
+      kill: (signal?: NodeJS.Signals) => processes.end(url, signal),
+      log: () => processes.all.map(({ stderr }) => stderr).join(''),
     }
   })
 }

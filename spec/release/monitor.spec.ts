@@ -7,6 +7,7 @@ import { firstValueFrom } from 'rxjs'
 import { connect } from 'rxraft/client'
 import { afterAll, expect, it, onTestFinished } from 'vitest'
 import { Child } from '../../tools/rig/child.ts'
+import { Processes } from '../../tools/rig/processes.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
 import { freePorts } from '../../tools/rig/ports.ts'
 import { lacksBrowser, shows, useBrowser } from '../e2e/browser/dashboard.ts'
@@ -73,7 +74,7 @@ async function startServers(cwd: string, target: string) {
   )
   const env = JSON.parse(variables) as Record<string, string>
   env['TARGETS'] = target
-  const children = new Map<number, Child>()
+  const processes = new Processes()
   const host = (n: number) => `127.0.0.1:${ports[n - 1]}`
   const headers = { authorization: `Bearer ${env['RXRAFT_TOKEN']}` }
   const admin = (n: number, path: string) => fetch(`http://${host(n)}/raft${path}`, { headers })
@@ -82,7 +83,7 @@ async function startServers(cwd: string, target: string) {
   async function start(n: number): Promise<void> {
     const command = relocated(/DATA=.*(?=&)/.exec(START!)![0].replaceAll('$n', `${n}`))
     const child = forTest(new Child('bash', ['-c', `exec env ${command}`], { cwd, env }))
-    children.set(n, child)
+    processes.add(host(n), child)
     const isReady = async () => (await admin(n, '/readyz').catch(() => undefined))?.ok
     await child.until(isReady, `server ${n}`)
   }
@@ -109,7 +110,7 @@ async function startServers(cwd: string, target: string) {
     env,
     host,
     start,
-    stop: (n: number, signal: NodeJS.Signals) => children.get(n)!.end(signal),
+    stop: (n: number, signal: NodeJS.Signals) => processes.end(host(n), signal),
     leader: () => eventually(findLeader, 'a leader'),
     pageOf: (user: string, at = origin) => open(`${at}/#${env[user.toUpperCase()]}`),
     rxraft: (args: string) =>

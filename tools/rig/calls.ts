@@ -42,6 +42,8 @@ export class Caller<T extends Functions<T>> {
 
   constructor(private readonly child: ChildProcess) {
     child.on('message', (reply: Reply) => this.#settle(reply))
+    // A call to a dying process fails at its exit.
+    child.on('error', () => {})
     child.on('exit', (code, signal) => {
       const reason = `the process exited with ${code ?? signal}`
       for (const ticket of this.#waiting.keys()) this.#settle({ ticket, reason })
@@ -58,7 +60,8 @@ export class Caller<T extends Functions<T>> {
         if (reason === undefined) done(value as Result<T[K]>)
         else fail(new Error(`${name}: ${reason}`))
       })
-      this.child.send({ ticket, name, args } satisfies Call)
+      if (this.child.connected) this.child.send({ ticket, name, args } satisfies Call)
+      else this.#settle({ ticket, reason: 'the process has ended' })
     })
   }
 

@@ -4,7 +4,8 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
-import { startNode, type Child } from '../../../tools/rig/child.ts'
+import { startNode } from '../../../tools/rig/child.ts'
+import { Processes } from '../../../tools/rig/processes.ts'
 import { blocksOf, commandsOf } from '../../docs/blocks.ts'
 import { execute } from '../../e2e/npm.ts'
 
@@ -113,21 +114,21 @@ const CALLS = `
   process.on('message', async ([name, count]) => process.send({ result: await calls[name](count) }))`
 
 export const nodeCluster: CreateSupervisor = (folder, env) => {
-  const primaries: Child[] = []
+  const primaries = new Processes()
   const call = async <T = void>(name: string, count?: number): Promise<T> => {
-    const primary = primaries.at(-1)!.process
+    const primary = primaries.current.get('primary')!.process
     primary.send([name, count])
     const [{ result }] = (await once(primary, 'message')) as [{ result: T }]
     return result
   }
-  const crash = async () => void (await primaries.at(-1)?.end('SIGKILL'))
+  const crash = () => primaries.killAll()
   onTestFinished(crash)
   return {
     async start(count) {
       const main = programOf('main.mjs').replace('count < 3', `count < ${count}`)
       writeFileSync(join(folder, 'main.mjs'), main + CALLS)
       const stdio = ['ignore', 'pipe', 'pipe', 'ipc'] as ['ignore', 'pipe', 'pipe', 'ipc']
-      primaries.push(startNode(['main.mjs'], { cwd: folder, env, stdio, detached: true }))
+      primaries.add('primary', startNode(['main.mjs'], { cwd: folder, env, stdio, detached: true }))
       await call('pids')
     },
     reload: () => call('reload'),
@@ -136,6 +137,6 @@ export const nodeCluster: CreateSupervisor = (folder, env) => {
     stop: () => call('scale', 0).then(crash),
     crash,
     pids: () => call<number[]>('pids'),
-    output: () => primaries.map((primary) => primary.output()).join(''),
+    output: () => primaries.all.map((primary) => primary.output()).join(''),
   }
 }

@@ -1,6 +1,7 @@
 import { Caller } from '../../rig/calls.ts'
 import { compile } from '../../rig/bundle.ts'
-import { startNode, WITH_CHANNEL, type Child } from '../../rig/child.ts'
+import { startNode, WITH_CHANNEL } from '../../rig/child.ts'
+import { Processes } from '../../rig/processes.ts'
 import type { Functions } from './server.ts'
 
 export type Server = Caller<Functions>
@@ -13,7 +14,7 @@ export class Fleet {
   readonly ready = new Map<string, Server>()
   readonly ids: readonly string[]
   leader = 'a'
-  readonly #children = new Map<string, Child>()
+  readonly #processes = new Processes()
 
   constructor(
     readonly directory: string,
@@ -25,11 +26,8 @@ export class Fleet {
   start(id: string): void {
     const program = compile('tools/nemesis/sqlite/server.ts', { rxraft: 'dist' })
     const args = ['--no-warnings', program, id, this.directory, JSON.stringify(this.peers)]
-    const child = startNode(args, WITH_CHANNEL)
-    this.#children.set(id, child)
+    const child = this.#processes.add(id, startNode(args, WITH_CHANNEL))
     const server: Server = new Caller(child.process)
-    // A call to a dying process fails at its exit.
-    child.process.on('error', () => {})
     child.process.on('message', ({ event }: { event?: string }) => {
       if (event === 'ready' && !child.process.killed) this.ready.set(id, server)
       if (event === 'restored') this.counts.copies++
@@ -39,14 +37,13 @@ export class Fleet {
     })
     child.process.on('exit', (code, signal) => {
       this.ready.delete(id)
-      this.#children.delete(id)
       if (signal !== 'SIGKILL') this.problems.push(`${id} stopped by itself with ${code ?? signal}`)
     })
   }
 
   async kill(...ids: readonly string[]): Promise<void> {
-    const children = ids.flatMap((id) => this.#children.get(id) ?? [])
-    this.counts.kills += children.length
-    await Promise.all(children.map((child) => child.end()))
+    const running = ids.filter((id) => this.#processes.current.get(id)?.isRunning)
+    this.counts.kills += running.length
+    await Promise.all(running.map((id) => this.#processes.end(id)))
   }
 }

@@ -1,20 +1,13 @@
 import { randomUUID } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import {
-  filter,
-  firstValueFrom,
-  fromEvent,
-  share,
-  shareReplay,
-  takeUntil,
-  throwIfEmpty,
-} from 'rxjs'
+import { filter, firstValueFrom, fromEvent, shareReplay, takeUntil, throwIfEmpty } from 'rxjs'
 import { bundle } from '../bundle.ts'
+import { Caller } from '../calls.ts'
 import { freePort } from '../ports.ts'
 import { startNode, WITH_CHANNEL } from '../child.ts'
 import { dnsServer } from './dnsServer.ts'
-import type { Answer, Call, ProgramOptions, Report } from './program.ts'
+import type { Program, ProgramOptions, Report } from './program.ts'
 
 const NAME = 'peers.test'
 
@@ -61,43 +54,23 @@ export async function deployment(parent: string, options: Partial<ProgramOptions
 
 function startPod(program: string, options: ProgramOptions, onEnd: () => void): Pod {
   const { process: child, exited } = startNode([program, JSON.stringify(options)], WITH_CHANNEL)
-  // A call to a dying process fails at its exit.
-  child.on('error', () => {})
+  const caller = new Caller<Program>(child)
   const ended = exited.then(({ code }) => {
     onEnd()
     rmSync(options.directory, { recursive: true, force: true })
     return code
   })
-  const messages$ = fromEvent(child, 'message', (message: Answer | Report) => message).pipe(
+  const reports$ = fromEvent(child, 'message', (message: Report) => message).pipe(
     takeUntil(ended),
-    share(),
-  )
-  const reports$ = messages$.pipe(
     filter((message) => 'id' in message),
     shareReplay({ bufferSize: 1, refCount: true }),
   )
-  const answers$ = messages$.pipe(filter((message) => 'ticket' in message))
   const gone = (): Error => new Error(`the replica at ${options.listen!} has ended`)
   reports$.subscribe()
-  let tickets = 0
   return {
     until: (holds) => firstValueFrom(reports$.pipe(filter(holds), throwIfEmpty(gone))),
-    add: async (by) => {
-      const ticket = tickets++
-      child.send({ ticket, by } satisfies Call)
-      const { count, error } = await firstValueFrom(
-        answers$.pipe(
-          filter((it) => it.ticket === ticket),
-          throwIfEmpty(gone),
-        ),
-      )
-      if (count === undefined) throw new Error(error)
-      return count
-    },
-    leave: () => {
-      child.send('leave' satisfies Call)
-      return ended
-    },
+    add: (by) => caller.call('add', by),
+    leave: () => caller.call('leave').then(() => ended),
     kill: () => {
       child.kill('SIGKILL')
       return ended

@@ -1,17 +1,9 @@
 /** One replica of a counter, which its parent process calls. */
 import { combineLatest, distinctUntilChanged, map } from 'rxjs'
-import { messageOf } from 'rxraft'
 import { replica, type ReplicaOptions } from 'rxraft/replica'
+import { answerCalls } from '../calls.ts'
 
 export type ProgramOptions = Omit<ReplicaOptions<number, number, number>, 'machine'>
-
-export type Call = { readonly ticket: number; readonly by: number } | 'leave'
-
-export interface Answer {
-  readonly ticket: number
-  readonly count?: number
-  readonly error?: string
-}
 
 export interface Report {
   readonly id: string
@@ -24,7 +16,7 @@ const node = await replica({
   ...(JSON.parse(process.argv[2]!) as ProgramOptions),
   machine: { initial: 0, apply: (count: number, by: number) => [count + by, count + by] as const },
 })
-const send = (message: Answer | Report): void => void process.send!(message)
+const send = (message: Report): void => void process.send!(message)
 
 const voters$ = node.status$.pipe(
   map(({ members, commitIndex }) =>
@@ -37,10 +29,10 @@ combineLatest([node.isReady$, voters$]).subscribe(([isReady, voters = []]) =>
 )
 
 process.on('disconnect', () => void node.stop())
-process.on('message', (call: Call) => {
-  if (call === 'leave') return void node.leave().then(() => process.disconnect())
-  node.apply(call.by).then(
-    (count) => send({ ticket: call.ticket, count }),
-    (error: unknown) => send({ ticket: call.ticket, error: messageOf(error) }),
-  )
-})
+
+const functions = {
+  add: (by: number) => node.apply(by),
+  leave: () => void node.leave().then(() => process.disconnect()),
+}
+export type Program = typeof functions
+answerCalls(functions)
