@@ -13,6 +13,7 @@ import { randomHistory, sessionOf, tickOf, value } from '../extensions/coordinat
 import { record } from '../extensions/coordination/world.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
 import { released, type Release } from '../../tools/rig/released.ts'
+import { itSampled } from '../support/releaseTier.ts'
 
 const load = async <T>(source: string, release: Release) =>
   (await import(pathToFileURL(await released(source, release)).href)) as T
@@ -41,18 +42,21 @@ const [machine, own] = [OLD.parts.coordination.coordination, today.coordination.
 const codec = engine.msgpack<unknown>()
 const bytesOf = (value: unknown) => Buffer.from(codec.encode(value)).toString('latin1')
 
-it.each([
-  [1, 1],
-  [1, 2],
-  [2, 3],
-  [2, 4],
-  [3, 5],
-  [3, 6],
-  [4, 7],
-  [4, 8],
-] as const)(
+itSampled(
+  [
+    [1, 1],
+    [1, 2],
+    [2, 3],
+    [2, 4],
+    [3, 5],
+    [3, 6],
+    [4, 7],
+    [4, 8],
+  ] as const,
+  2,
+)(
   "under the rules %i, today's commands give the bytes of their release: seed %i",
-  (rules, seed) => {
+  ([rules, seed]) => {
     const machine = MACHINES[rules]
     let state = machine.initial
     for (const entry of randomHistory(seed, 1500, ...[100, 200, 300, 400].slice(0, rules))) {

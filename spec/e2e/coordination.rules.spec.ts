@@ -16,6 +16,7 @@ import { record } from '../extensions/coordination/world.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
 import { released } from '../../tools/rig/released.ts'
 import { Servers, whenReady } from './servers.ts'
+import { itSampled } from '../support/releaseTier.ts'
 
 const load02 = async <T>(source: string) =>
   (await import(pathToFileURL(await released(source, '0.2')).href)) as T
@@ -23,7 +24,7 @@ const old = await load02<typeof today>('operators/coordination/index.ts')
 const codec = engine.msgpack<unknown>()
 const bytesOf = (value: unknown) => Buffer.from(codec.encode(value)).toString('latin1')
 
-it.each([1, 2, 3])(
+itSampled([1, 2, 3], 3)(
   "before the switch, today's commands give the bytes of version 0.2: seed %i",
   (seed) => {
     const [machine, own] = [old.coordination.coordination, today.coordination.coordination]

@@ -1,6 +1,6 @@
 // Writes the API reference. Fails if it lacks a public export, or if a comment links to nothing.
 // The site passes its own folder, `--manual URL` for the way back, and `--index FILE` for the page to
-// which it appends all exports, so that its search finds them.
+// which it appends all exports, so that its search finds them. `--check` writes nothing.
 
 import { appendFileSync, readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
@@ -20,7 +20,7 @@ import { importNameOf, LIBRARY } from './entries.ts'
 import { standingOf } from './standing.ts'
 
 const { values, positionals } = parseArgs({
-  options: { index: { type: 'string' }, manual: { type: 'string' } },
+  options: { check: { type: 'boolean' }, index: { type: 'string' }, manual: { type: 'string' } },
   allowPositionals: true,
 })
 const [out = 'docs/api'] = positionals
@@ -144,7 +144,7 @@ const project = await typedoc.convert()
 if (project !== undefined) {
   exported.forEach(checkExports)
   typedoc.validate(project)
-  await typedoc.generateDocs(project, out)
+  if (values.check !== true) await typedoc.generateDocs(project, out)
   if (values.index !== undefined) appendFileSync(values.index, indexOf(project))
 }
 if (typedoc.logger.hasErrors() || typedoc.logger.hasWarnings()) process.exitCode = 1

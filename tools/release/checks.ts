@@ -22,6 +22,7 @@ export function checksOf(commit: string, files: readonly string[]): Check[] {
   const from = parseInt(commit.slice(0, 7), 16)
   return [
     { name: 'ci', command: 'bash .ci/run' },
+    { name: 'lint', command: 'npm run check:lint && npm run check:format' },
     { name: 'package', command: 'npm run check:package' },
     {
       name: 'variants',

@@ -3,8 +3,9 @@
 import { merge } from 'rxjs'
 import { coordinate, coordination, type CoordinationCommand as Command } from 'rxraft/coordination'
 import { seeded } from 'rxraft/testing'
-import { expect, it } from 'vitest'
+import { expect } from 'vitest'
 import { createWorld, record } from './world.ts'
+import { itSampled } from '../../support/releaseTier.ts'
 
 const SEEDS = Array.from({ length: Number(process.env['SEEDS'] ?? 4) }, (_, i) => i + 1)
 
@@ -79,7 +80,7 @@ function follow(model: Map<string, Expected>, command: Command): void {
   model.set(command.schedule, { every, value: command.job.value, after, fired })
 }
 
-it.each(SEEDS)(
+itSampled(SEEDS, 3)(
   'each time of a schedule gets one job, with the latest value, until it is deleted: seed %i',
   (seed) => {
     const { log, end } = simulate(seed)

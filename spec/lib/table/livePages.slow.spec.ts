@@ -2,7 +2,8 @@ import { isDeepStrictEqual } from 'node:util'
 import { BehaviorSubject, Subscription, VirtualTimeScheduler } from 'rxjs'
 import { pageOf, rowsOf, Table, type Key } from 'rxraft/table'
 import { seeded } from 'rxraft/testing'
-import { expect, it } from 'vitest'
+import { expect } from 'vitest'
+import { itSampled } from '../../support/releaseTier.ts'
 
 type Row = { user: Key | null; at: number; note: number }
 type Rows = Table<Key, Row>
@@ -42,7 +43,7 @@ function freshRead(select: Select, table: Rows) {
 
 const seeds = [1, 2, 3].map((n) => n + 3 * Number(process.env['SEED'] ?? 0))
 
-it.each(seeds)('each live page equals a fresh read, with seed %i', (seed) => {
+itSampled(seeds, 3)('each live page equals a fresh read, with seed %i', (seed) => {
   const random = seeded(seed)
   const below = (n: number) => Math.floor(random() * n)
   const pick = <T>(items: readonly T[]) => items[below(items.length)]!

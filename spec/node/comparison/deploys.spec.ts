@@ -4,6 +4,7 @@ import { memory } from 'rxraft/storage/memory'
 import { simulate } from 'rxraft/testing'
 import { describe, expect, it } from 'vitest'
 import { buggy, refusing, repaired, Servers, type Sum } from './servers.ts'
+import { itSampled } from '../../support/releaseTier.ts'
 
 const diverged = { code: 'diverged' }
 const failed = { code: 'command-failed' }
@@ -256,6 +257,6 @@ it('servers without a failure or a version send no notes in a released marble te
   expect(servers.status('a').versions).toEqual({ a: 0 })
 })
 
-it.each([1, 2, 3, 4, 5, 6])('a simulated application with seed %i breaks no rule', (seed) => {
+itSampled([1, 2, 3, 4, 5, 6], 3)('a simulated application with seed %i breaks no rule', (seed) => {
   expect(simulate({ application: true, nodes: 3, seed, duration: 1_000 }).violations).toEqual([])
 })

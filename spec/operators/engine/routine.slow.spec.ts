@@ -8,6 +8,7 @@ import type { Step } from '../../../lib/protocol/turn.ts'
 import { Broadcast } from '../../../lib/support/broadcast.ts'
 import { leader, members, role } from '../../../node/calls/views.ts'
 import { readingAndWriting } from '../../support/faulty/readingAndWriting.ts'
+import { releaseUnless } from '../../support/releaseTier.ts'
 
 function valuesOf<T>(source: Observable<T>): T[] {
   const values: T[] = []
@@ -46,35 +47,38 @@ function outputOf({ state, save, disk, send, committed, applied, answers }: Step
   return { save, disk, send, committed, applied, answers, due }
 }
 
-describe.each([1, 2, 3, 4])('a cluster under faults, with seed %i', (seed) => {
-  it('skips most steps, and no change of the leader, a role or the members', () => {
-    const nodes = record(seed)
-    for (const node of nodes) {
-      const states = node.steps.map(({ state }) => state)
-      const viewOf = <T>(view: OperatorFunction<State, T>) => valuesOf(from(states).pipe(view))
-      expect(node.leaders).toEqual(viewOf(leader))
-      expect(node.roles).toEqual(viewOf(role))
-      expect(node.members.slice(-viewOf(members).length)).toEqual(viewOf(members))
-    }
-    const all = nodes.flatMap(({ steps }) => withBefore(steps))
-    expect(all.filter((pair) => isRoutine(...pair)).length).toBeGreaterThan(all.length / 2)
-  })
+for (const seed of [1, 2, 3, 4])
+  describe(`a cluster under faults, with seed ${seed}`, releaseUnless(seed <= 2), () => {
+    it('skips most steps, and no change of the leader, a role or the members', () => {
+      const nodes = record(seed)
+      for (const node of nodes) {
+        const states = node.steps.map(({ state }) => state)
+        const viewOf = <T>(view: OperatorFunction<State, T>) => valuesOf(from(states).pipe(view))
+        expect(node.leaders).toEqual(viewOf(leader))
+        expect(node.roles).toEqual(viewOf(role))
+        expect(node.members.slice(-viewOf(members).length)).toEqual(viewOf(members))
+      }
+      const all = nodes.flatMap(({ steps }) => withBefore(steps))
+      expect(all.filter((pair) => isRoutine(...pair)).length).toBeGreaterThan(all.length / 2)
+    })
 
-  it('delays only events that would have had no effect', () => {
-    const kinds = new Set<string>()
-    for (const [before, { events }] of record(seed).flatMap(({ steps }) => withBefore(steps))) {
-      const count = events.findIndex((event) => !isDeferrable(before, event))
-      const delayed = count < 0 ? events : events.slice(0, count)
-      if (delayed.length === 0) continue
-      const { at } = delayed.at(-1)!
-      const idle = reduce(before, [{ type: 'notice', source: 'engine', code: '', message: '', at }])
-      expect(outputOf(reduce(before, delayed))).toEqual(outputOf(idle))
-      for (const event of delayed)
-        kinds.add(event.type === 'received' ? event.envelope.message.type : event.type)
-    }
-    expect([...kinds].sort()).toEqual(['appended', 'heartbeatReply', 'saved'])
+    it('delays only events that would have had no effect', () => {
+      const kinds = new Set<string>()
+      for (const [before, { events }] of record(seed).flatMap(({ steps }) => withBefore(steps))) {
+        const count = events.findIndex((event) => !isDeferrable(before, event))
+        const delayed = count < 0 ? events : events.slice(0, count)
+        if (delayed.length === 0) continue
+        const { at } = delayed.at(-1)!
+        const idle = reduce(before, [
+          { type: 'notice', source: 'engine', code: '', message: '', at },
+        ])
+        expect(outputOf(reduce(before, delayed))).toEqual(outputOf(idle))
+        for (const event of delayed)
+          kinds.add(event.type === 'received' ? event.envelope.message.type : event.type)
+      }
+      expect([...kinds].sort()).toEqual(['appended', 'heartbeatReply', 'saved'])
+    })
   })
-})
 
 describe('a broadcast', () => {
   it('keeps the order of all subscribers, and spares some the routine', () => {
