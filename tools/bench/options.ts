@@ -28,10 +28,11 @@ export const USAGE = `npm run bench -- [SUITE…] [options]
   --cases NAME[,NAME…]  cases of \`pages\` (default ${CASES.join()})
   --schedules N   number of stored schedules of \`schedules\` (default 100000)
   --rows N[,N…]   numbers of rows of \`application\`, \`table\` and \`table-restart\` (default 1000,100000,1000000)
-  --entries N     number of commands of \`flat\` (default 10000000)
+  --minutes N     duration of \`long-run\` (default 60)
+  --pace N        how many times as fast its pages come and write (default 1)
   --json FILE     also write the results to this file
   --dir DIR       working directory, on a real disk (default data/bench)
-  --profile DIR   write CPU profiles of all processes to this directory
+  --profile DIR   write CPU profiles of all processes to this directory; for \`long-run\`, heap snapshots
   --help          print this text`
 
 export interface Options extends Effort {
@@ -64,7 +65,8 @@ export function parse(args: string[]): Options | undefined {
       cases: { type: 'string' },
       schedules: { type: 'string' },
       rows: { type: 'string', default: '1000,100000,1000000' },
-      entries: { type: 'string', default: '10000000' },
+      minutes: { type: 'string' },
+      pace: { type: 'string' },
       json: { type: 'string' },
       dir: { type: 'string', default: 'data/bench' },
       profile: { type: 'string' },
@@ -94,7 +96,8 @@ export function parse(args: string[]): Options | undefined {
     cases: values.cases?.split(',').map(caseNamed) ?? CASES,
     schedules: wholeNumber('--schedules', values.schedules ?? (values.quick ? '1000' : '100000')),
     rows: wholeNumbers('--rows', values.rows),
-    entries: wholeNumber('--entries', values.entries),
+    minutes: wholeNumber('--minutes', values.minutes ?? (values.quick ? '1' : '60')),
+    pace: positiveNumber('--pace', values.pace, 1),
     command: commandOf(tokens),
     json: values.json,
     directory: values.dir,

@@ -45,6 +45,8 @@ export interface Effort {
   readonly schedules: number
   /** Numbers of rows of `application`, `table` and `table-restart`. */
   readonly rows: readonly number[]
-  /** Number of commands of `flat`. */
-  readonly entries: number
+  /** Duration of `long-run`. */
+  readonly minutes: number
+  /** How many times as fast as usual its pages come and write. */
+  readonly pace: number
 }

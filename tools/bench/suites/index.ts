@@ -1,6 +1,5 @@
 import { application } from './application.ts'
 import { backlog } from './backlog.ts'
-import { churn } from './churn.ts'
 import { client } from './client.ts'
 import { codec } from './codec.ts'
 import { container } from './container.ts'
@@ -10,13 +9,13 @@ import { engineSuite } from './compareEngines.ts'
 import { storeSuite } from './compareStores.ts'
 import { election } from './election.ts'
 import { failover } from './failover.ts'
-import { flat } from './flat.ts'
 import { growth } from './growth.ts'
 import { hosts } from './hosts.ts'
 import { http } from './http.ts'
 import { idle } from './idle.ts'
 import { jobs } from './jobs.ts'
 import { largeValues } from './largeValues.ts'
+import { longRun } from './longRun.ts'
 import { machine } from './machine.ts'
 import { metrics } from './metrics.ts'
 import { pages } from './pages.ts'
@@ -24,7 +23,6 @@ import { replicas } from './replicas.ts'
 import { restart } from './restart.ts'
 import { schedules } from './schedules.ts'
 import { snapshot } from './snapshot.ts'
-import { soak } from './soak.ts'
 import { streams } from './streams.ts'
 import { subscriber } from './subscriber.ts'
 import { table } from './table.ts'
@@ -103,12 +101,10 @@ export const suites: readonly Suite[] = [
   snapshot,
   machine,
   dates,
-  flat,
-  soak,
+  longRun,
   jobs,
   schedules,
   backlog,
-  churn,
   growth,
   largeValues,
 ]
