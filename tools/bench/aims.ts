@@ -1,4 +1,3 @@
-import { IN_A_THREAD } from './harness/singleCalls.ts'
 import type { Aim } from './report/report.ts'
 
 /** Aims of ratios, by the name of the metric. */
@@ -11,15 +10,13 @@ export const AIMS_AGAINST_ETCD: Aims = {
   'fresh write on a follower': { atMost: 1 },
   'warm write on a follower': { atMost: 0.65 },
   'write on a follower, full pool': { atMost: 1.5 },
-  'write on the leader, full pool': { atMost: 1.5 },
   'write on a follower, busy loop': { atMost: 1.9 },
-  [`write on a follower, busy loop${IN_A_THREAD}`]: { atMost: 1.2 },
   '3 callers': { atLeast: 1.8 },
   '48 callers': { atLeast: 7 },
   '255 callers': { atLeast: 10 },
 }
 
-export const AIMS_AGAINST_04: Aims = {
+export const AIMS_AGAINST_RELEASES: Aims = {
   'fresh write on a follower': { atMost: 1 },
   'warm write on a follower': { atMost: 1 },
 }

@@ -1,5 +1,6 @@
 import { parseArgs } from 'node:util'
 import { PAGE_CASES } from './pages/cases.ts'
+import { RIVALS, type Rival } from './harness/contenders.ts'
 import type { Effort, Suite } from './suite.ts'
 import { suites } from './suites/index.ts'
 
@@ -19,7 +20,7 @@ export const USAGE = `npm run bench -- [SUITE…] [options]
   --seconds S     duration of each measurement (default 2)
   --warmup S      warm-up before the measurements of each run (default 5)
   --outstanding N[,N…]  loads: numbers of commands in flight (default 1,16,256,4096)
-  --servers N[,N…]  sizes of the clusters of \`http\` (default 3,5,7)
+  --beside NAME[,NAME…]  what \`writes\` compares with: ${RIVALS.join(', ')} (default 0.5,0.6,etcd)
   --clients N[,N…]  numbers of clients of \`client\` and \`etcd\` (default 1,16,64,256,1000)
   --bytes N[,N…]  sizes of the values that these clients write (default 64,4096)
   --megabytes N[,N…]  sizes of the large databases of \`machine\` (default 100,2000)
@@ -27,7 +28,7 @@ export const USAGE = `npm run bench -- [SUITE…] [options]
   --pages N[,N…]  numbers of open pages of \`pages\` (default 4000,10000)
   --cases NAME[,NAME…]  cases of \`pages\` (default ${CASES.join()})
   --schedules N   number of stored schedules of \`schedules\` (default 100000)
-  --rows N[,N…]   numbers of rows of \`application\`, \`table\` and \`table-restart\` (default 1000,100000,1000000)
+  --rows N        number of rows of \`writes\` (default 100000), \`table\` and \`table-restart\` (default 1000000)
   --minutes N     duration of \`long-run\` (default 60)
   --pace N        how many times as fast its pages come and write (default 1)
   --json FILE     also write the results to this file
@@ -56,7 +57,7 @@ export function parse(args: string[]): Options | undefined {
       seconds: { type: 'string' },
       warmup: { type: 'string' },
       outstanding: { type: 'string', default: '1,16,256,4096' },
-      servers: { type: 'string' },
+      beside: { type: 'string' },
       clients: { type: 'string' },
       bytes: { type: 'string' },
       megabytes: { type: 'string' },
@@ -64,7 +65,7 @@ export function parse(args: string[]): Options | undefined {
       pages: { type: 'string' },
       cases: { type: 'string' },
       schedules: { type: 'string' },
-      rows: { type: 'string', default: '1000,100000,1000000' },
+      rows: { type: 'string' },
       minutes: { type: 'string' },
       pace: { type: 'string' },
       json: { type: 'string' },
@@ -84,7 +85,7 @@ export function parse(args: string[]): Options | undefined {
     seconds: positiveNumber('--seconds', values.seconds, values.quick ? 0.3 : 2),
     warmup: positiveNumber('--warmup', values.warmup, values.quick ? 0.5 : 5),
     outstanding: wholeNumbers('--outstanding', values.outstanding),
-    servers: wholeNumbers('--servers', values.servers ?? (values.quick ? '3' : '3,5,7')),
+    beside: (values.beside ?? (values.quick ? '0.6' : '0.5,0.6,etcd')).split(',').map(rivalNamed),
     clients: wholeNumbers(
       '--clients',
       values.clients ?? (values.quick ? '1,256' : '1,16,64,256,1000'),
@@ -95,7 +96,7 @@ export function parse(args: string[]): Options | undefined {
     pages: wholeNumbers('--pages', values.pages ?? (values.quick ? '200' : '4000,10000')),
     cases: values.cases?.split(',').map(caseNamed) ?? CASES,
     schedules: wholeNumber('--schedules', values.schedules ?? (values.quick ? '1000' : '100000')),
-    rows: wholeNumbers('--rows', values.rows),
+    rows: values.rows === undefined ? undefined : wholeNumber('--rows', values.rows),
     minutes: wholeNumber('--minutes', values.minutes ?? (values.quick ? '1' : '60')),
     pace: positiveNumber('--pace', values.pace, 1),
     command: commandOf(tokens),
@@ -132,6 +133,12 @@ function suiteNamed(name: string): Suite {
 function caseNamed(name: string): string {
   if (CASES.includes(name)) return name
   throw new Error(`unknown case "${name}": expected one of ${CASES.join(', ')}`)
+}
+
+function rivalNamed(name: string): Rival {
+  const found = RIVALS.find((rival) => rival === name)
+  if (found !== undefined) return found
+  throw new Error(`--beside has "${name}": expected one of ${RIVALS.join(', ')}`)
 }
 
 function positiveNumber(option: string, given: string | undefined, preset: number): number {

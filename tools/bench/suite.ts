@@ -1,3 +1,4 @@
+import type { Rival } from './harness/contenders.ts'
 import type { Environment } from './harness/server.ts'
 import type { Result } from './report/report.ts'
 
@@ -27,8 +28,8 @@ export interface Effort {
   readonly warmup: number
   /** Loads: numbers of commands in flight. */
   readonly outstanding: readonly number[]
-  /** Sizes of the clusters of `http`. */
-  readonly servers: readonly number[]
+  /** What `writes` compares this tree with. */
+  readonly beside: readonly Rival[]
   /** Numbers of concurrent clients. */
   readonly clients: readonly number[]
   /** Sizes of the values that clients write. */
@@ -43,8 +44,8 @@ export interface Effort {
   readonly cases: readonly string[]
   /** Number of stored schedules of `schedules`. */
   readonly schedules: number
-  /** Numbers of rows of `application`, `table` and `table-restart`. */
-  readonly rows: readonly number[]
+  /** Number of rows of `writes`, `table` and `table-restart`. Each has its own default. */
+  readonly rows: number | undefined
   /** Duration of `long-run`. */
   readonly minutes: number
   /** How many times as fast as usual its pages come and write. */

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { Histogram } from '../../../tools/bench/harness/histogram.ts'
 import type { Outcome } from '../../../tools/bench/harness/cluster.ts'
-import { growth, ratios, spread } from '../../../tools/bench/harness/statistics.ts'
+import { ratios, spread } from '../../../tools/bench/harness/statistics.ts'
 import { summarizeRuns, type Case, type Result } from '../../../tools/bench/report/report.ts'
 
 describe('spread', () => {
@@ -41,22 +41,6 @@ describe('a histogram', () => {
 
   it('returns NaN without values', () => {
     expect(new Histogram().percentile(0.5)).toBeNaN()
-  })
-})
-
-describe('growth', () => {
-  it('returns the growth of the regression line, divided by the mean', () => {
-    expect(growth([90, 100, 110])).toBeCloseTo(0.2)
-    expect(growth([110, 100, 90])).toBeCloseTo(-0.2)
-  })
-
-  it('returns 0 for constant values, and for too few', () => {
-    expect(growth([5, 5, 5])).toBe(0)
-    expect(growth([5])).toBe(0)
-  })
-
-  it('is small for values that go up and down', () => {
-    expect(Math.abs(growth([100, 130, 100, 130, 100, 130, 100]))).toBeLessThan(0.01)
   })
 })
 

@@ -1,4 +1,4 @@
-/** Processes of an application, which the suites `application`, `writes`, `container` and `table` drive. */
+/** Processes of an application, which the suites `writes`, `container` and `table` drive. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { RowRange } from '../subjects/application/actions.ts'
 import type { Settings } from '../subjects/application/settings.ts'
@@ -9,11 +9,10 @@ const ROWS_PER_FILL = 100_000
 const POLL_MS = 250
 
 export const launchAll = (
-  name: 'rxraft' | 'thread' | 'etcd',
   ports: readonly number[],
   settings: Settings,
   place: Environment,
-): Server[] => launchScript(name, `application/${name}.ts`, ports, settings, place)
+): Server[] => launchScript('rxraft', 'application/rxraft.ts', ports, settings, place)
 
 /** `script` is that of a `Subject`. */
 export function launchScript(

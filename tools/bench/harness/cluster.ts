@@ -5,7 +5,7 @@ import type { Load } from './load.ts'
 import type { Measurement } from './meter.ts'
 import { freePort, freePorts } from '../../rig/ports.ts'
 import { launch, type Environment, type Server, type Subject } from './server.ts'
-import type { Handles, Memory, WorkerConfig } from './worker.ts'
+import type { Memory, WorkerConfig } from './worker.ts'
 
 /** The measurements of one run. */
 export interface Outcome {
@@ -48,7 +48,7 @@ export async function start(subject: Subject, environment: Environment): Promise
     ]
     const add = (config: Pick<WorkerConfig, 'id' | 'members'>): Server =>
       launch(subject, { ...found, ...config, joins: true }, environment)
-    return new Cluster(directory, first(IDS), members, first(servers), add)
+    return new Cluster(directory, members, first(servers), add)
   } catch (error) {
     await Promise.all(servers.map((server) => server.stop()))
     rmSync(directory, { recursive: true, force: true })
@@ -64,8 +64,6 @@ export class Cluster {
   constructor(
     /** Holds one directory for each server, named by its id. */
     readonly directory: string,
-    /** The leader comes first. */
-    readonly ids: readonly string[],
     private readonly members: WorkerConfig['members'],
     /** The leader comes first. */
     private readonly servers: Server[],
@@ -98,18 +96,8 @@ export class Cluster {
     return measured
   }
 
-  /** Returns the number of commands that were applied under this load. */
-  count(): Promise<number> {
-    return this.#leader.call('count')
-  }
-
   memory(): Promise<readonly Memory[]> {
     return Promise.all(this.servers.map((server) => server.call('memory')))
-  }
-
-  /** Returns the resident memory of each process in bytes, without collecting garbage first. */
-  rss(): Promise<readonly number[]> {
-    return Promise.all(this.servers.map((server) => server.call('rss')))
   }
 
   /** Runs an action of the subject's script on the leader. */
@@ -122,11 +110,6 @@ export class Cluster {
     const follower = (this.servers[1] = await this.servers[1]!.relaunch())
     await follower.call('start')
     return follower
-  }
-
-  /** Counts the timers and handles that keep each process alive, the leader's first. */
-  handles(): Promise<readonly Handles[]> {
-    return Promise.all(this.servers.map((server) => server.call('handles')))
   }
 
   /** Runs an action of the subject's script on all servers at once. */

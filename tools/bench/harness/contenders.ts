@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { freePorts } from '../../rig/ports.ts'
-import { released, unreleased, type Release } from '../../rig/released.ts'
+import { released, unreleased } from '../../rig/released.ts'
 import { etcd } from '../stores/etcd.ts'
 import { actAll, fill, launchScript, startAll, using } from './applications.ts'
 import { installEtcdClient } from './libraries.ts'
@@ -27,22 +27,29 @@ export interface Cluster {
   leader(): Promise<number>
 }
 
-/** Release 0.4 can wait seconds for a full pool, which must not end the run. */
+/** A stall beside a neighbour must not end the run. */
 const CALL_TIMEOUT_MS = 60_000
 
 const scriptOf = (name: string): string =>
   fileURLToPath(new URL(`../subjects/application/${name}.ts`, import.meta.url))
 
+/** What `writes` can run beside this tree. `thread` is this tree with its node in a worker thread. */
+export const RIVALS = ['0.5', '0.6', 'etcd', 'thread'] as const
+
+export type Rival = (typeof RIVALS)[number]
+
+export const contenderNamed = (name: Rival | 'rxraft', rows: number, environment: Environment) =>
+  name === 'etcd' ? etcdContender(rows, environment) : rxraftContender(name, rows, environment)
+
 /** Bundles the sources of a release, or else those of this tree. */
-export async function rxraftContender(
+async function rxraftContender(
+  name: Exclude<Rival, 'etcd'> | 'rxraft',
   rows: number,
   environment: Environment,
-  release?: Release,
 ): Promise<Contender> {
-  const name = release ?? 'rxraft'
-  const script = await (release === undefined
-    ? unreleased(scriptOf('rxraft'), environment.directory)
-    : released(scriptOf('rxraft'), release))
+  const script = await (name === 'rxraft' || name === 'thread'
+    ? unreleased(scriptOf(name), environment.directory)
+    : released(scriptOf('rxraft'), name))
   const ports = await freePorts(3)
   const directory = mkdtempSync(join(environment.directory, 'writes-'))
   const settings = { rows, callTimeout: CALL_TIMEOUT_MS }
@@ -58,7 +65,7 @@ export async function rxraftContender(
   }
 }
 
-export async function etcdContender(rows: number, environment: Environment): Promise<Contender> {
+async function etcdContender(rows: number, environment: Environment): Promise<Contender> {
   const libraries = resolve(environment.directory, 'etcd-client')
   installEtcdClient(libraries)
   const script = await unreleased(scriptOf('etcd'), environment.directory)

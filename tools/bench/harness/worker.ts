@@ -31,9 +31,6 @@ export interface Memory {
   readonly external: number
 }
 
-/** Counts the timers, sockets and system requests that keep a process alive, by kind. */
-export type Handles = Readonly<Record<string, number>>
-
 /** The functions that each process of a cluster serves. */
 export interface Worker {
   /** Joins the cluster, and resolves whether this server leads. */
@@ -43,11 +40,7 @@ export interface Worker {
   readonly end: () => Measurement
   /** Submits no more commands, and waits for the last results. */
   readonly rest: () => Promise<void>
-  /** Returns the number of commands that were applied since `begin`. */
-  readonly count: () => number
   readonly memory: () => Memory
-  readonly rss: () => number
-  readonly handles: () => Handles
   readonly act: (name: string, argument?: unknown) => unknown
 }
 
@@ -72,10 +65,7 @@ export function runWorker(start: (config: WorkerConfig) => Promise<RunningSubjec
       meter.stop()
       await sleep(DRAIN_MS)
     },
-    count: () => meter.count,
     memory,
-    rss: () => process.memoryUsage.rss(),
-    handles,
     act: (name, argument) => {
       const act = member.actions?.[name]
       if (act === undefined) throw new Error(`this subject has no action "${name}"`)
@@ -90,10 +80,4 @@ function memory(): Memory {
   for (let i = 0; i < 2; i++) globalThis.gc?.()
   const { rss, heapUsed, external } = process.memoryUsage()
   return { rss, heapUsed, external }
-}
-
-function handles(): Handles {
-  const count: Record<string, number> = {}
-  for (const kind of process.getActiveResourcesInfo()) count[kind] = (count[kind] ?? 0) + 1
-  return count
 }

@@ -1,6 +1,7 @@
 /** One replica of the long run: a web application that sets no size or timeout of its node. */
 import { createServer } from 'node:http'
 import { writeHeapSnapshot } from 'node:v8'
+import { firstValueFrom } from 'rxjs'
 import { serveWebSockets } from 'rxraft/client/websocket'
 import { coordinate } from 'rxraft/coordination'
 import { replica } from 'rxraft/replica'
@@ -24,7 +25,7 @@ process.once('SIGTERM', () => void node.stop().finally(() => process.exit()))
 process.once('disconnect', () => process.exit())
 
 /** A handler ends only once its report has left this process, so that `kill -9` loses none. */
-const report = (effect: Effect) => new Promise((sent) => process.send!(effect, sent))
+const report = (effect: Effect) => new Promise<void>((sent) => process.send!(effect, () => sent()))
 
 const mails = coordinate(node).queue<{ write: number }>('mails')
 const reports = coordinate(node).queue<{ name: string }>('reports')
@@ -48,8 +49,8 @@ const actions = {
     for (const name of SCHEDULES)
       await reports.setSchedule(name, { every: FIRING_MS }, { name }, options)
   },
-  sample() {
-    const { sessions, appliedIndex, snapshotIndex, term } = node.status()
+  async sample() {
+    const { sessions, appliedIndex, snapshotIndex, term } = await firstValueFrom(node.status$)
     const handles = process.getActiveResourcesInfo().length
     const { user, system } = process.cpuUsage()
     const counts = { sessions, entries: appliedIndex, snapshot: snapshotIndex, term, handles }

@@ -23,15 +23,20 @@ export class Replica {
 
   /** Repeats an action until it succeeds. Rejects if the process has exited. */
   ask<N extends keyof Actions>(action: N): Promise<ResultOf<N>> {
+    let failure = ''
     const request = async () => {
       const response = await fetch(`http://127.0.0.1:${this.place.port}/${action}`)
-      return response.ok ? ((await response.json()) as ResultOf<N>) : undefined
+      if (!response.ok) throw new Error(await response.text())
+      return response.json()
     }
     const attempt = () => {
       if (!this.#child.isRunning) throw new Error(`replica ${this.name} has exited by itself`)
-      return request().catch(() => undefined)
+      return request().catch((error: unknown) => void (failure = String(error)))
     }
-    return eventually<ResultOf<N>>(attempt, `${action} of ${this.name}`, { within: TIMEOUT_MS })
+    return eventually<unknown>(attempt, `${action} of ${this.name}`, {
+      within: TIMEOUT_MS,
+      instead: () => failure,
+    }) as Promise<ResultOf<N>>
   }
 
   async restart(signal: NodeJS.Signals): Promise<void> {

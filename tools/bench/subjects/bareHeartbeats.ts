@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { runWorker, type RunningSubject, type WorkerConfig } from '../harness/worker.ts'
-import { connectWithRetry } from './ceiling/reach.ts'
+import { connectWithRetry } from '../harness/reach.ts'
 
 const HEARTBEAT_MS = 50
 const MESSAGE = new Uint8Array(48)

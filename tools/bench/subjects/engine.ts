@@ -15,24 +15,13 @@ async function start(config: WorkerConfig): Promise<RunningSubject> {
     sum,
     config.mode === 'default' ? { electionTimeout: [150, 300] } : {},
   )
-  const leaders = countLeaders(node)
   return {
     leads: await leads(node),
-    actions: { leaders },
     drive: (load, meter) => {
       if (config.mode === 'propose') driveOperator(node, load, meter)
       else drive((command, settle) => node.submit(command, settle), load, meter)
     },
   }
-}
-
-/** Counts the leaders that this server has known. */
-function countLeaders({ leader$ }: Node): () => number {
-  let count = 0
-  leader$.subscribe((leader) => {
-    if (leader !== undefined) count++
-  })
-  return () => count
 }
 
 /** Lets the operator `propose` keep the commands in flight: it reads an endless source at its own pace. */

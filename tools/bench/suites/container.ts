@@ -25,8 +25,7 @@ const SNAPSHOTS = 3
 
 export const container: Suite = {
   name: 'container',
-  about:
-    'peak memory under the largest load of `application`, with the heap of a container of 256 MB',
+  about: 'peak memory under the largest load of `writes`, with the heap of a container of 256 MB',
   onlyNamed: true,
   run: async ({ runs }, environment, print) => {
     const values: number[] = []
@@ -46,17 +45,14 @@ async function peakBytes(environment: Environment): Promise<number> {
   const settings = { rows: ROWS, containerBytes: CONTAINER_BYTES }
   const place = { ...environment, directory, nodeFlags: HEAP }
   try {
-    return await using(
-      launchAll('rxraft', await freePorts(3), settings, place),
-      async (servers) => {
-        await fill(servers[await startAll(servers)]!, ROWS)
-        await actAll(servers, 'watch')
-        await underLoad(servers, CALLERS, async () => {
-          for (let i = 0; i < SNAPSHOTS; i++) await nextSnapshots(servers)
-        })
-        return Math.max(...(await actAll<number>(servers, 'peakBytes')))
-      },
-    )
+    return await using(launchAll(await freePorts(3), settings, place), async (servers) => {
+      await fill(servers[await startAll(servers)]!, ROWS)
+      await actAll(servers, 'watch')
+      await underLoad(servers, CALLERS, async () => {
+        for (let i = 0; i < SNAPSHOTS; i++) await nextSnapshots(servers)
+      })
+      return Math.max(...(await actAll<number>(servers, 'peakBytes')))
+    })
   } finally {
     rmSync(directory, { recursive: true })
   }

@@ -19,10 +19,9 @@ interface Figure {
 
 export const table: Suite = {
   name: 'table',
-  about: 'the largest table of `--rows`: snapshot, install and verify under load, and a restart',
+  about: 'a large table: snapshot, install and verify under load, and a restart',
   onlyNamed: true,
-  run: async ({ runs, rows: sizes }, environment, print) => {
-    const rows = Math.max(...sizes)
+  run: async ({ runs, rows = 1_000_000 }, environment, print) => {
     const all: Figure[][] = []
     for (let run = 0; run < runs; run++) all.push(await measure(rows, environment))
     const named = { suite: 'table', case: `${rows.toLocaleString('en')} rows` }
@@ -37,7 +36,7 @@ export const table: Suite = {
 async function measure(rows: number, environment: Environment): Promise<Figure[]> {
   const directory = mkdtempSync(join(environment.directory, 'table-'))
   const place = { ...environment, directory }
-  const servers = launchAll('rxraft', await freePorts(3), { rows, isImpatient: true }, place)
+  const servers = launchAll(await freePorts(3), { rows, isImpatient: true }, place)
   // The third server starts late, so that it needs a snapshot.
   const [early, late] = [servers.slice(0, 2), servers[2]!]
   try {

@@ -25,14 +25,14 @@ const ROWS_PER_CHANGE = 100
 
 export const tableRestart: Suite = {
   name: 'table-restart',
-  about: 'time until a restarted server with a large table is ready, beside release 0.4',
+  about: 'time until a restarted server with a large table is ready, beside release 0.6',
   onlyNamed: true,
   run: async (effort, environment, print) => {
     const scripts = {
-      old: await released(fileURLToPath(SCRIPT), '0.4'),
+      old: await released(fileURLToPath(SCRIPT), '0.6'),
       new: await bundle(SCRIPT, environment.directory),
     }
-    const rows = Math.max(...effort.rows)
+    const { rows = 1_000_000 } = effort
     const found: Result[] = []
     for (const size of [1, 3]) {
       const seconds = await measure(scripts, { size, rows, runs: effort.runs }, environment)
@@ -40,7 +40,7 @@ export const tableRestart: Suite = {
         suite: 'table-restart',
         case: `${rows.toLocaleString('en')} rows, 1 of ${size}`,
         ...{ metric: 'ready', unit: 's', values: seconds.new },
-        baseline: { name: 'release 0.4', values: seconds.old },
+        baseline: { name: 'release 0.6', values: seconds.old },
         aim: { atMost: 1.2 },
       })
       print(formatResults([result]))

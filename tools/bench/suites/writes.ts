@@ -1,15 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { AIMED_ROWS, AIMS_AGAINST_04, AIMS_AGAINST_ETCD, type Aims } from '../aims.ts'
+import { AIMED_ROWS, AIMS_AGAINST_ETCD, AIMS_AGAINST_RELEASES, type Aims } from '../aims.ts'
 import { actAll, underLoad } from '../harness/applications.ts'
 import {
-  etcdContender,
+  contenderNamed,
   fillAll,
-  rxraftContender,
   sideBySide,
   type Cluster,
   type Contender,
 } from '../harness/contenders.ts'
-import { WARM_UP_CALLS, writesOnFollowers } from '../harness/singleCalls.ts'
+import { singleCalls } from '../harness/singleCalls.ts'
 import { mean, spread } from '../harness/statistics.ts'
 import { formatGrid } from '../report/format.ts'
 import { summarize, type Result } from '../report/report.ts'
@@ -17,20 +16,25 @@ import { etcdIsMissing } from '../stores/etcd.ts'
 import type { Neighbour } from '../subjects/application/neighbours.ts'
 import type { Effort, Suite } from '../suite.ts'
 
-const RELEASES = ['0.4', '0.5'] as const
-const QUICK_RELEASES = ['0.4'] as const
-const AIMS: Readonly<Record<string, Aims>> = { '0.4': AIMS_AGAINST_04, etcd: AIMS_AGAINST_ETCD }
+const AIMS: Readonly<Record<string, Aims>> = {
+  '0.5': AIMS_AGAINST_RELEASES,
+  '0.6': AIMS_AGAINST_RELEASES,
+  etcd: AIMS_AGAINST_ETCD,
+}
+
+/** Calls of each process, after which its code counts as warm. */
+const WARM_UP_CALLS = 3_000
 
 interface Rounds {
   readonly rounds: number
-  /** Single writes of each cluster in a round, unless `limitMs` ends them early. */
+  /** Single calls of each cluster in a round, unless `limitMs` ends them early. */
   readonly calls: number
   readonly limitMs: number
 }
 
 /** Rounds are short, because the speed of a shared host changes within a second. */
 const ALONE: Rounds = { rounds: 24, calls: 4, limitMs: Infinity }
-/** Rounds are longer, because a neighbour needs time to end. Release 0.4 stalls beside a full pool. */
+/** Rounds are longer, because a neighbour needs time to end. */
 const BESIDE: Rounds = { rounds: 2, calls: 24, limitMs: 800 }
 const LOAD_ROUNDS = 4
 /** A load runs this long before it counts, so that V8 has seen batches of its size. */
@@ -48,18 +52,20 @@ interface Lineup {
 
 export const writes: Suite = {
   name: 'writes',
-  about: 'writes on three servers, beside the releases 0.4 and 0.5 and etcd',
+  about: 'writes and reads on three servers, beside the releases 0.5 and 0.6 and etcd',
   onlyNamed: true,
   run: async (effort, environment, print) => {
-    const missing = effort.isQuick ? undefined : etcdIsMissing()
+    const { rows = AIMED_ROWS, beside } = effort
+    const missing = beside.includes('etcd') ? etcdIsMissing() : undefined
     if (missing !== undefined) print(missing)
-    const contenders = [await rxraftContender(AIMED_ROWS, environment)]
+    const rivals = beside.filter((name) => name !== 'etcd' || missing === undefined)
+    const contenders: Contender[] = []
     try {
-      for (const release of effort.isQuick ? QUICK_RELEASES : RELEASES)
-        contenders.push(await rxraftContender(AIMED_ROWS, environment, release))
-      if (!effort.isQuick && missing === undefined)
-        contenders.push(await etcdContender(AIMED_ROWS, environment))
-      const { figures, ratios } = compare(contenders, await allRuns(contenders, effort, print))
+      for (const name of ['rxraft', ...rivals] as const)
+        contenders.push(await contenderNamed(name, rows, environment))
+      await fillAll(contenders, rows)
+      const runs = await allRuns(contenders, effort, print)
+      const { figures, ratios } = compare(contenders, runs, rows === AIMED_ROWS ? AIMS : {})
       print(`\n${formatGrid(figures)}\n\n${formatGrid(ratios)}`)
       return [...figures, ...ratios]
     } finally {
@@ -73,7 +79,6 @@ async function allRuns(
   { runs, seconds }: Effort,
   print: Lineup['print'],
 ): Promise<Figures[]> {
-  await fillAll(contenders, AIMED_ROWS)
   const all: Figures[] = []
   for (let run = 0; run < runs; run++) {
     const begun = performance.now()
@@ -84,7 +89,7 @@ async function allRuns(
 }
 
 /** The first contender is this tree. */
-function compare(contenders: readonly Contender[], runs: readonly Figures[]) {
+function compare(contenders: readonly Contender[], runs: readonly Figures[], aims: typeof AIMS) {
   const metrics = Object.keys(runs[0]!)
   const quantity = (contender: number, metric: string) => ({
     suite: 'writes',
@@ -98,7 +103,7 @@ function compare(contenders: readonly Contender[], runs: readonly Figures[]) {
       summarize({
         ...quantity(0, metric),
         baseline: { name, values: quantity(other, metric).values },
-        aim: AIMS[name]?.[metric],
+        aim: aims[name]?.[metric],
       }),
     )
   return {
@@ -110,36 +115,44 @@ function compare(contenders: readonly Contender[], runs: readonly Figures[]) {
 async function measure(lineup: Lineup, seconds: number): Promise<Figures> {
   const all = lineup.clusters.flatMap(({ servers }) => servers)
   await actAll(all, 'watch')
-  const fresh = await latencies(lineup, ALONE)
+  const fresh = await callsAlone(lineup, 'fresh')
   await actAll(all, 'warmUp', WARM_UP_CALLS)
   return {
-    'fresh write on a follower': fresh,
-    'warm write on a follower': await latencies(lineup, ALONE),
-    'write on a follower, full pool': await latencies(lineup, BESIDE, 'full pool'),
-    'write on a follower, busy loop': await latencies(lineup, BESIDE, 'busy loop'),
+    ...fresh,
+    ...(await callsAlone(lineup, 'warm')),
+    'write on a follower, full pool': await latencies(lineup, 'write', 'follower', 'full pool'),
+    'write on a follower, busy loop': await latencies(lineup, 'write', 'follower', 'busy loop'),
     '3 callers': await rates(lineup, 3, seconds),
     '48 callers': await rates(lineup, 48, seconds),
     '255 callers': await rates(lineup, 255, seconds),
   }
 }
 
-/** Returns the median time of a write on each cluster. A neighbour runs only in the measured cluster. */
+const callsAlone = async (lineup: Lineup, age: string): Promise<Figures> => ({
+  [`${age} write on a follower`]: await latencies(lineup, 'write', 'follower'),
+  [`${age} read on a follower`]: await latencies(lineup, 'read', 'follower'),
+  [`${age} read on the leader`]: await latencies(lineup, 'read', 'leader'),
+})
+
+/** Returns the median time of a call on each cluster. A neighbour runs only in the measured cluster. */
 async function latencies(
   lineup: Lineup,
-  { rounds, calls, limitMs }: Rounds,
+  action: 'write' | 'read',
+  role: 'leader' | 'follower',
   neighbour?: Neighbour,
 ): Promise<number[]> {
+  const { rounds, calls, limitMs } = neighbour === undefined ? ALONE : BESIDE
   const leadersNow = () => Promise.all(lineup.clusters.map((cluster) => cluster.leader()))
   const leaders = await leadersNow()
   const times = await inRounds(lineup, rounds, async ({ servers }, i, round) => {
     if (neighbour !== undefined) await actAll(servers, 'beginNeighbour', neighbour)
-    const trial = { servers, leader: leaders[i]!, calls }
-    const found = await writesOnFollowers(trial, round * calls, limitMs)
+    const callers = servers.filter((_, at) => (at === leaders[i]) === (role === 'leader'))
+    const found = await singleCalls(callers, { action, first: round * calls, calls, limitMs })
     if (neighbour !== undefined) await actAll(servers, 'endNeighbour')
     return found
   })
   if (String(await leadersNow()) !== String(leaders))
-    lineup.print('a leader has changed, so some writes of this run were not on a follower')
+    lineup.print(`a leader has changed, so some calls of this run were not on a ${role}`)
   return times.map((it) => spread(it.flat()).median)
 }
 

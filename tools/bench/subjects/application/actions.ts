@@ -10,14 +10,8 @@ export interface Store {
   writeAll(rows: readonly Row[]): Promise<unknown>
   /** A linearizable read. */
   read(key: string): Promise<unknown>
-  /** Calls back with the value of each `write`, from any process. */
-  watch?(onValue: (value: string) => void): Promise<unknown>
-}
-
-/** Milliseconds on a clock that all processes of a machine share. */
-export interface Span {
-  readonly begun: number
-  readonly ended: number
+  /** Subscribes to the writes of all processes, as an application with a cache does. */
+  watch(): Promise<unknown>
 }
 
 /** The numbers of some rows, without `to`. */
@@ -32,9 +26,8 @@ const ROWS_PER_CALL = 128
 const FILLING_CALLERS = 8
 
 const now = (): number => Number(process.hrtime.bigint()) / 1e6
-const keyOf = (row: number): string => `key/${String(row).padStart(8, '0')}`
-/** Only the value of a timed write begins with a zero. */
-const valueOf = (n: number, pad: '0' | 'x'): string => String(n).padStart(VALUE_BYTES, pad)
+const keyOf = (row: number): string => `key/${String(row).padStart(8)}`
+const valueOf = (n: number): string => String(n).padStart(VALUE_BYTES, 'x')
 
 /** Returns a random number that depends on `n` alone, so that each store gets the same keys. */
 function scramble(n: number): number {
@@ -43,10 +36,10 @@ function scramble(n: number): number {
   return (again ^ (again >>> 16)) >>> 0
 }
 
-async function timed(call: () => Promise<unknown>): Promise<Span> {
+async function timed(call: () => Promise<unknown>): Promise<number> {
   const begun = now()
   await call()
-  return { begun, ended: now() }
+  return now() - begun
 }
 
 const inParallel = (callers: number, call: () => Promise<void>): Promise<unknown> =>
@@ -59,22 +52,15 @@ export function actionsOf(
   place: number,
 ): Required<RunningSubject>['actions'] {
   const randomKey = (n: number): string => keyOf(scramble(n) % rows)
-  /** When this process saw each timed write. */
-  const seen: number[] = []
   let next = (place + 1) * 2 ** 28
-  const writeNext = () => store.write(randomKey(next), valueOf(next++, 'x'))
+  const writeNext = () => store.write(randomKey(next), valueOf(next++))
   let endLoad: () => Promise<number>
   let endNeighbour: () => Promise<number>
   return {
     fill: (range) => fill(store, range as RowRange),
-    watch: async () => {
-      await store.watch!((value) => {
-        if (value.startsWith('0')) seen[Number(value)] = now()
-      })
-    },
-    write: (n) => timed(() => store.write(randomKey(n as number), valueOf(n as number, '0'))),
+    watch: async () => void (await store.watch()),
+    write: (n) => timed(() => store.write(randomKey(n as number), valueOf(n as number))),
     read: (n) => timed(() => store.read(randomKey(~(n as number)))),
-    seen: () => seen,
     warmUp: async (calls) => {
       for (let i = 0; i < (calls as number); i++)
         await (i % 2 === 0 ? writeNext() : store.read(randomKey(next++)))
@@ -94,7 +80,7 @@ async function fill(store: Store, { from, to }: RowRange): Promise<void> {
   await inParallel(FILLING_CALLERS, async () => {
     while (next < to) {
       const length = Math.min(ROWS_PER_CALL, to - next)
-      await store.writeAll(Array.from({ length }, () => [keyOf(next), valueOf(next++, 'x')]))
+      await store.writeAll(Array.from({ length }, () => [keyOf(next), valueOf(next++)]))
     }
   })
 }

@@ -5,14 +5,10 @@ import { runWorker } from '../../harness/worker.ts'
 import { actionsOf, type Store } from './actions.ts'
 import { placeOf, settingsOf } from './settings.ts'
 
-interface Watcher {
-  on(event: 'put', listener: (put: { readonly value: Buffer }) => void): unknown
-}
-
 interface Client {
   put(key: string): { value(value: string): { exec(): Promise<unknown> } }
   get(key: string): { string(): Promise<unknown> }
-  watch(): { prefix(prefix: string): { create(): Promise<Watcher> } }
+  watch(): { prefix(prefix: string): { create(): Promise<unknown> } }
   readonly kv: { txn(request: { readonly success: readonly object[] }): Promise<unknown> }
 }
 
@@ -32,8 +28,7 @@ runWorker((config) => {
         })),
       }),
     read: (key) => client.get(key).string(),
-    watch: async (onValue) =>
-      (await client.watch().prefix('key/').create()).on('put', (put) => onValue(String(put.value))),
+    watch: () => client.watch().prefix('key/').create(),
   }
   return Promise.resolve({ leads: false, actions: actionsOf(store, rows, place) })
 })

@@ -38,12 +38,7 @@ runWorker(async (config) => {
     write: (key, value) => node.apply({ type: 'put', key, value }),
     writeAll: (all) => node.apply({ type: 'putAll', rows: all }),
     read: (key) => node.read({ type: 'get', key }),
-    watch: (onValue) =>
-      Promise.resolve(
-        node.commits$.subscribe(({ command }) => {
-          if (command.type === 'put') onValue(command.value)
-        }),
-      ),
+    watch: () => Promise.resolve(node.commits$.subscribe()),
   }
   const actions = {
     ...actionsOf(store, rows, placeOf(config)),

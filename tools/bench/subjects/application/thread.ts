@@ -10,7 +10,7 @@ import { placeOf, settingsOf } from './settings.ts'
 
 interface Call {
   readonly id: number
-  readonly method: 'leads' | 'apply' | 'read' | 'snapshot'
+  readonly method: 'leads' | 'watch' | 'apply' | 'read' | 'snapshot'
   readonly argument: never
 }
 
@@ -25,6 +25,7 @@ function serveCalls(config: WorkerConfig): void {
   node.connect()
   const methods: Record<Call['method'], (argument: never) => Promise<unknown>> = {
     leads: () => node.ready().then(() => leads(node)),
+    watch: () => Promise.resolve(void node.commits$.subscribe()),
     apply: (command) => node.apply(command),
     read: (query) => node.read(query),
     snapshot: () => node.promises.snapshot(),
@@ -51,9 +52,11 @@ async function startThread(config: WorkerConfig): Promise<RunningSubject> {
     write: (key, value) => call('apply', { type: 'put', key, value }),
     writeAll: (rows) => call('apply', { type: 'putAll', rows }),
     read: (key) => call('read', { type: 'get', key }),
+    watch: () => call('watch'),
   }
   const actions = {
     ...actionsOf(store, settingsOf(config).rows, placeOf(config)),
+    leads: () => call('leads'),
     snapshot: () => call('snapshot'),
   }
   return { leads: (await call('leads')) === true, actions }
