@@ -39,7 +39,12 @@ export class SequenceMap<T> {
     const keys = this.#keys
     const isLast = keys.length === 0 || keys[keys.length - 1]! < key
     const at = isLast ? keys.length : this.#lowerBound(key)
-    if (at === keys.length) {
+    if (this.#size === 0) {
+      // A push reserves 17 positions, and most of a server's thousands of maps never have a second value.
+      this.#keys = [key]
+      this.#values = [value]
+      this.#head = 0
+    } else if (at === keys.length) {
       keys.push(key)
       this.#values.push(value)
     } else if (keys[at] === key) {

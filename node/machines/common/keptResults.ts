@@ -23,6 +23,8 @@ export type NumberRanges = readonly (readonly [from: number, to: number])[]
 /** Each failed command ends a range. Beyond this many, the earliest counts as expired. */
 const MAX_RANGES = 64
 
+const NO_RANGES: NumberRanges = []
+
 /**
  * The results of one session, by the numbers of their requests.
  *
@@ -36,11 +38,11 @@ export class KeptResults {
 
   constructor(
     /** Of all sessions. */
-    private readonly total: { bytes: number },
+    private readonly budget: { readonly free: (kept: KeptResult | Dropped) => void },
     /** No request below this number is applied any more. */
     public lowest = 0,
     /** Requests below `lowest` that have succeeded, and whose client may not know that. */
-    public succeeded: NumberRanges = [],
+    public succeeded: NumberRanges = NO_RANGES,
   ) {}
 
   /** Returns `first` for a request that has yet to be applied. */
@@ -62,9 +64,9 @@ export class KeptResults {
   /** Unlike a drop, this also ends the requests that were never applied. */
   expireBelow(lowest: number): void {
     if (lowest <= this.lowest) return
-    this.#results.removeBelow(lowest, this.#free)
+    this.#results.removeBelow(lowest, this.budget.free)
     this.lowest = lowest
-    if (this.succeeded.length > 0) this.succeeded = []
+    if (this.succeeded.length > 0) this.succeeded = NO_RANGES
   }
 
   /** The client has the results below this number. */
@@ -107,14 +109,8 @@ export class KeptResults {
   }
 
   #replace(sequence: number, kept: KeptResult | Dropped, dropped: Dropped): void {
-    this.#free(kept)
+    this.budget.free(kept)
     this.#results.set(sequence, dropped)
-  }
-
-  readonly #free = (kept: KeptResult | Dropped): void => {
-    if (typeof kept === 'string') return
-    this.total.bytes -= kept.bytes
-    kept.result = undefined
   }
 
   /** Moves `lowest` past dropped results. It stops at a missing number, whose request may still come. */

@@ -1,6 +1,6 @@
 import type { Index } from '../../../lib/protocol/types.ts'
 import { estimateSize, EXACT_BYTES, Sizer } from '../../../lib/results/size.ts'
-import type { CommandResult, KeptResult, KeptResults } from './keptResults.ts'
+import type { CommandResult, Dropped, KeptResult, KeptResults } from './keptResults.ts'
 
 /** The results of all sessions together, in memory and in a snapshot. No option, so that it is equal on all servers. */
 export const MAX_RESULT_BYTES = 16 * 1024 * 1024
@@ -26,6 +26,12 @@ export class ResultBudget {
     const kept = { result, bytes: 0 }
     this.#unmeasured.push(kept)
     return kept
+  }
+
+  readonly free = (kept: KeptResult | Dropped): void => {
+    if (typeof kept === 'string') return
+    this.bytes -= kept.bytes
+    kept.result = undefined
   }
 
   /** Counts the added results, each as `atLeast` bytes or more. Returns whether the total is beyond the bound. */

@@ -29,7 +29,8 @@ export interface SessionWithResults {
   readonly results: ReturnType<KeptResults['list']>
 }
 
-interface SessionRecord extends Omit<SavedSession, 'lowest' | 'succeeded'> {
+interface SessionRecord extends Omit<SavedSession, 'owner' | 'lowest' | 'succeeded'> {
+  readonly owner: string | undefined
   readonly results: KeptResults
 }
 
@@ -58,7 +59,7 @@ export class Sessions {
       if (this.#records.size < limits.sessions) break
       this.#remove(oldest)
     }
-    this.restore({ index, term, limits, used: index, lowest: 0, ...(owner && { owner }) })
+    this.restore({ index, term, limits, used: index, lowest: 0, owner })
   }
 
   /** Empty for a session without an owner, and `undefined` for an unknown one. Does not count as a use. */
@@ -120,16 +121,26 @@ export class Sessions {
 
   /** Returns a copy of the present sessions, for a snapshot. */
   list(): SessionWithResults[] {
-    return Array.from(this.#records.values(), ({ results, ...record }) => {
+    return Array.from(this.#records.values(), ({ index, term, limits, used, owner, results }) => {
       const { lowest, succeeded } = results
-      const session = { ...record, lowest, ...(succeeded.length > 0 && { succeeded }) }
+      const session = {
+        index,
+        term,
+        limits,
+        used,
+        ...(owner && { owner }),
+        lowest,
+        ...(succeeded.length > 0 && { succeeded }),
+      }
       return { session, results: results.list() }
     })
   }
 
   /** Adds a session without its results. Call it in the order of `list`. */
-  restore({ lowest, succeeded, ...record }: SavedSession): void {
-    this.#add({ ...record, results: new KeptResults(this.#budget, lowest, succeeded) })
+  restore({ index, term, limits, used, owner, lowest, succeeded }: SavedSession): void {
+    const results = new KeptResults(this.#budget, lowest, succeeded)
+    // After a spread, V8 would give each record a shape of its own, which is larger than the record.
+    this.#add({ index, term, limits, used, owner, results })
   }
 
   #find(index: Index): SessionRecord | undefined {
