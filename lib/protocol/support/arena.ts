@@ -2,10 +2,13 @@ const NOTHING = new Uint8Array(0)
 const SMALLEST = 64 * 1024
 const LARGEST = 64 * 1024 * 1024
 
+/** One part keeps its whole array alive. Small parts would take hours to fill the largest, long after most were dropped. */
+const PARTS_PER_ARRAY = 4096
+
 /**
  * Allocates many small arrays that live long, such as the entries of the log, as parts of a few large ones. So the garbage collector
- * runs less often. Each large array is as long as all earlier ones together, from 64 KiB to 64 MiB. It is freed when none of its
- * parts is in use any more.
+ * runs less often. Each large array is as long as all earlier ones together, from 64 KiB to 64 MiB, but has space for only about
+ * `PARTS_PER_ARRAY` parts of the recent size. It is freed when none of its parts is in use any more.
  */
 export class Arena {
   /** Write only after `end`, and only as much as was reserved. */
@@ -14,6 +17,9 @@ export class Arena {
   end = 0
   #start = 0
   #total = 0
+  /** The parts that were taken from the latest array. */
+  #parts = 0
+  #partBytes = 0
 
   /** The most and the fewest bytes to allocate in advance. With 0, the arena holds no memory between two parts. */
   constructor(
@@ -29,6 +35,9 @@ export class Arena {
   /** Makes space for `size` more bytes in the open part, which may move to another array. */
   reserve(size: number): void {
     if (this.end + size <= this.bytes.length) return
+    const meanPart = Math.ceil((this.#partBytes + this.size + size) / (this.#parts + 1))
+    this.#total = Math.min(this.#total, PARTS_PER_ARRAY * meanPart)
+    this.#parts = this.#partBytes = 0
     const open = this.bytes.subarray(this.#start, this.end)
     const wanted = Math.min(this.largest, Math.max(this.smallest, this.#total))
     // The rest of an array would not fit another part of this size.
@@ -54,6 +63,8 @@ export class Arena {
       this.end = 0
     }
     this.#start = this.end
+    this.#parts++
+    this.#partBytes += piece.length
     return piece
   }
 }

@@ -70,3 +70,30 @@ describe('a slab', () => {
     expect(slab.size).toBe(0)
   })
 })
+
+describe('the memory that the latest part of an arena keeps alive', () => {
+  function bytesKept(...phases: (readonly [count: number, size: number])[]): number {
+    const arena = new Arena()
+    let part: Uint8Array = new Uint8Array()
+    for (const [count, size] of phases) {
+      for (let i = 0; i < count; i++) {
+        arena.reserve(size)
+        arena.end += size
+        part = arena.take()
+      }
+    }
+    return part.buffer.byteLength
+  }
+
+  it('stays small however many small parts came before', () => {
+    expect(bytesKept([100_000, 200])).toBeLessThan(MIB)
+  })
+
+  it('shrinks again after a burst of large parts', () => {
+    expect(bytesKept([200, 32 * KIB], [20_000, 200])).toBeLessThan(MIB)
+  })
+
+  it('grows to 64 MiB under large parts, also after small ones', () => {
+    expect(bytesKept([20_000, 200], [4_000, 32 * KIB])).toBe(64 * MIB)
+  })
+})
