@@ -21,7 +21,7 @@ export const USAGE = `npm run bench -- [SUITE…] [options]
   --warmup S      warm-up before the measurements of each run (default 5)
   --outstanding N[,N…]  loads: numbers of commands in flight (default 1,16,256,4096)
   --beside NAME[,NAME…]  what \`writes\` compares with: ${RIVALS.join(', ')} (default 0.5,0.6,etcd)
-  --clients N[,N…]  numbers of clients of \`client\` and \`etcd\` (default 1,16,64,256,1000)
+  --clients N[,N…]  numbers of clients of \`client\` (default 1,16,64,256,1000)
   --bytes N[,N…]  sizes of the values that these clients write (default 64,4096)
   --megabytes N[,N…]  sizes of the large databases of \`machine\` (default 100,2000)
   --jobs N[,N…]   numbers of jobs of \`backlog\` (default 100000,1000000)

@@ -44,10 +44,6 @@ export const suites: readonly Suite[] = [
     },
     [client],
   ),
-  storeSuite(
-    { name: 'etcd', about: 'etcd with its own clients: puts, linearizable reads, both' },
-    [],
-  ),
   machine,
   dates,
   longRun,
