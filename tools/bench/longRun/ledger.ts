@@ -14,8 +14,8 @@ export class Ledger {
   readonly #firings = new Map(SCHEDULES.map((name) => [name, [] as number[]]))
   readonly #errors: Record<string, number> = {}
 
-  get writes(): number {
-    return this.#outcomes.size
+  progress(): Counts {
+    return { writes: this.#outcomes.size, delivered: this.#deliveries.size }
   }
 
   async onWrite(write: number, saved: Promise<unknown>): Promise<void> {

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { isDeepStrictEqual } from 'node:util'
 import { Nginx } from '../../rig/nginx.ts'
 import { freePorts } from '../../rig/ports.ts'
 import { bytesIn } from '../harness/disk.ts'
@@ -79,7 +80,7 @@ async function sampleAndRestart(
     for (const replica of replicas) {
       const sample = await replica.ask('sample')
       const disk = bytesIn(replica.place.directory) / 1e6
-      const row = { minute, replica: replica.name, writes: ledger.writes, ...sample, disk }
+      const row = { minute, replica: replica.name, ...ledger.progress(), ...sample, disk }
       if (minute === 0 && replica === replicas[0]) print(lineOf(Object.keys(row)))
       print(lineOf(Object.values(row)))
     }
@@ -91,13 +92,16 @@ async function sampleAndRestart(
 const lineOf = (cells: readonly (string | number)[]): string =>
   cells.map((it) => (typeof it === 'number' ? it.toFixed() : it).padStart(9)).join(' ')
 
-/** Waits for the handlers that are still to run, and returns the violations that remain. */
+/** Waits for as long as the handlers make progress, and returns the violations that remain. */
 async function audit(replicas: readonly Replica[], ledger: Ledger, from: number) {
   const to = Date.now()
+  let latest = { violations: {}, since: to }
   for (;;) {
     const states = await Promise.all(replicas.map((replica) => replica.ask('rows')))
     const violations = ledger.violations(states, from, to)
-    if (isClean(violations) || Date.now() > to + TIMEOUT_MS) return violations
+    if (!isDeepStrictEqual(violations, latest.violations))
+      latest = { violations, since: Date.now() }
+    if (isClean(violations) || Date.now() > latest.since + TIMEOUT_MS) return violations
     await sleep(1_000)
   }
 }
