@@ -6,6 +6,7 @@ export type { Row as BoundaryRow, RowsOf as BoundaryRows } from '../lib/boundary
 export { RAFT_OPTION_NAMES } from '../lib/options/names.ts'
 export { optionCheck, type OptionCheck, type OptionNames } from '../lib/options/optionCheck.ts'
 export { isCaughtUp, isReady } from '../lib/protocol/reads.ts'
+export { askInSteps } from '../lib/support/askInSteps.ts'
 export { IS_DEFAULT_TIMEOUT, linkDelays } from '../lib/support/linkDelay.ts'
 export { heapBytes } from '../lib/support/memory.ts'
 export { ONLY_READS } from '../lib/support/onlyReads.ts'

@@ -257,12 +257,13 @@ const intervalWith = (...forms: string[]): Check =>
     }),
   )
 
+const missedFields = { missed: oneOf('skip', 'once', 'all'), missedAfter: duration(100) }
+
 const timingWith = (interval: Check): Check =>
   fields({
     when: (value, field) => (typeof value === 'string' ? name : interval)(value, field),
     timeZone: name,
-    missed: oneOf('skip', 'once', 'all'),
-    missedAfter: duration(100),
+    ...missedFields,
     overlap: oneOf('skip', 'wait', 'allow'),
   })
 
@@ -310,6 +311,13 @@ const command = byType<CommandType>({
   upgrade: both(COMMANDS_06.upgrade, fields({ heap: optional(heap) })),
   work: both(COMMANDS_06.work, fields({ isBack: optional(flag), worker: optional(count) })),
   pause: both(COMMANDS_06.pause, fields({ at })),
+  fire: both(
+    COMMANDS_06.fire,
+    fields({
+      timing: optional(fields(missedFields)),
+      skipped: optional(fields({ after: count, count })),
+    }),
+  ),
   setSchedule: fields(scheduleFields),
   advanceSchedules: fields({ at: time, advances: listOf(both(advance, dropped)) }),
 })
@@ -323,7 +331,7 @@ const cursor = expecting(
 
 const query = byType<QueryType>({
   clock: object,
-  overview: fields({ name: text(0, 1024) }),
+  overview: fields({ name: text(0, 1024), after: optional(listOf(text(0, 1024))) }),
   counts: fields({ name }),
   job: fields(jobAddress),
   jobByOnce: fields({ name, once: name }),

@@ -1,5 +1,6 @@
 import type { SchedulerLike } from 'rxjs'
 import { ConfigError } from 'rxraft'
+import { askInSteps } from 'rxraft/internal'
 import * as check from './checks.ts'
 import { toPromise, type AbortOptions } from './client/calls.ts'
 import { clientTarget, type CoordinationClient } from './client/clientTarget.ts'
@@ -146,7 +147,11 @@ function createCoordinator(context: Omit<QueueContext, 'name'>): Coordinator {
     },
     shared: (name, initial) => createShared(contextOf(name), updates, initial),
     async overview(options) {
-      return toPromise(link.query({ type: 'overview', name: options?.prefix ?? '' }), options)
+      const query = { type: 'overview', name: options?.prefix ?? '' } as const
+      return toPromise(
+        askInSteps(query, (step) => link.query(step), link.scheduler),
+        options,
+      )
     },
   }
 }

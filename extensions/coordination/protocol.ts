@@ -56,7 +56,7 @@ export type When = string | { readonly every: number; readonly immediately?: boo
 export const beginsAtOnce = (when: When): boolean =>
   typeof when !== 'string' && when.immediately === true
 
-/** The firings of stored schedules that did not run, by the reason. */
+/** The firings of schedules that did not run, by the reason. */
 export interface DroppedFirings {
   /** The servers or the workers were down, or the queue was paused. */
   readonly missed: number
@@ -77,6 +77,9 @@ export interface Timing {
 
 /** The options that a stored schedule gives to each of its jobs. */
 export type ScheduledJobOptions = Omit<JobOptions, 'once' | 'onceUntil' | 'replace' | 'runAt'>
+
+/** The queue of `schedule(…).run`. */
+export const queueOfRuns = (schedule: string): string => `${schedule}:firings`
 
 export const MAX_SCHEDULES = 1_000_000
 /** The `next` of a stored schedule until a server has worked it out. */
@@ -103,6 +106,8 @@ export interface DueSchedule extends Omit<EncodedSchedule, 'job' | 'last'> {
   readonly firedUpTo: number
   /** That of its jobs. */
   readonly delay: number
+  /** The heap has no room for a further job of it, and none may be dropped. */
+  readonly mustWait?: boolean
 }
 
 /** Moves the schedule that has this `next` and `number`. If it fires, `after` is the due time. */
@@ -287,7 +292,7 @@ export interface QueueInfo extends Readonly<Record<JobState, number>> {
   readonly maxRunning?: number
   /** The number of stored schedules. Absent without any. */
   readonly schedules?: number
-  /** The firings of its stored schedules that did not run. Absent before the first one. */
+  /** The firings of its schedules that did not run. Absent before the first one. */
   readonly dropped?: DroppedFirings
   /** When the oldest job at the head of a priority or behind a key was added, in ms since 1970. */
   readonly oldestAddedAt?: number
@@ -309,6 +314,8 @@ export interface ScheduleInfo {
   readonly last: number | undefined
   /** Lies in the past while no process subscribes. */
   readonly next: number | undefined
+  /** Its firings that did not run. Absent before the first one. */
+  readonly dropped?: DroppedFirings
 }
 
 export interface LockInfo {
@@ -445,6 +452,10 @@ interface Commands {
         add?: { queue: string; job: NewJob } | undefined
         /** Adds no job while the queue has an unfinished one. */
         unlessBusy?: boolean
+        /** Processes up to 0.6 leave it out, and their jobs are never missed. */
+        timing?: Pick<Timing, 'missed' | 'missedAfter'>
+        /** The times that the sender has left out between `after` and `due`. */
+        skipped?: { after: number; count: number }
         /** The sender has waited for `CHALLENGE_TIMEOUT`. */
         hasWaited?: boolean
         isBehind?: boolean
@@ -485,11 +496,11 @@ interface Commands {
 export type ReportedState = 'done' | 'delayed' | 'failed'
 type Timetable = Pick<ScheduleInfo, 'expression' | 'timeZone' | 'next'>
 
-/** The fields and the result of each query. */
+/** The fields and the result of each query. For `overview` and the lists of jobs, see also `askInSteps`. */
 interface Queries {
   clock: [object, Clock]
-  /** `name` is a prefix. */
-  overview: [Named, Overview]
+  /** `name` is a prefix. `after` has the last queue, schedule, leadership and lock of the earlier steps. */
+  overview: [Named & { after?: readonly string[] }, Overview]
   counts: [Named, QueueInfo]
   job: [JobAddress, { job: EncodedJob | undefined }]
   jobByOnce: [Named & { once: string }, { job: EncodedJob | undefined }]
@@ -573,6 +584,7 @@ export type QueryType = keyof Queries
 export type Query<T extends QueryType = QueryType> = {
   [K in T]: { readonly type: K } & Readonly<Queries[K][0]>
 }[T]
+export type JobsQuery = Query<'jobs' | 'laterJobs' | 'jobsAfter'>
 export type QueryResult<T extends QueryType = QueryType> = Queries[T][1]
 
 /** The result of a command, with what servers need to wake processes and to keep the time. */

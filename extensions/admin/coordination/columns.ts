@@ -80,11 +80,12 @@ export const PACE_COLUMNS: readonly Column<QueueRow>[] = [
 
 export const AGE_COLUMN: Column<JobInfo> = ['Age', ({ addedAt }, now) => formatAge(addedAt, now)]
 
-export const SCHEDULE_COLUMNS: readonly Column<ScheduleInfo>[] = [
+export const scheduleColumns = (schedules: readonly ScheduleInfo[]): Column<ScheduleInfo>[] => [
   ['Schedule', ({ name }) => name],
   ['When', ({ expression, timeZone }) => `${expression} ${timeZone}`],
   ['Last firing', ({ last }, now) => formatLast(last, now)],
   ['Next firing', ({ next }, now) => formatNext(next, now)],
+  ...droppedColumns(schedules),
 ]
 
 export const storedScheduleColumns = (

@@ -1,5 +1,6 @@
 import { catchError, firstValueFrom, of, type Observable } from 'rxjs'
 import type { Overview, QueueInfo } from 'rxraft/coordination'
+import { askInSteps } from 'rxraft/internal'
 import type { Family } from 'rxraft/metrics'
 import type { AnyNode } from '../anyNode.ts'
 import { DROP_REASONS, JOB_STATES } from './columns.ts'
@@ -28,10 +29,12 @@ const COUNTERS: readonly (readonly [name: string, help: string, read: Read])[] =
 
 /** The queues as this server has them. Those whose names the client may not read count together, without a name. */
 export async function jobMetrics(node: AnyNode, prefix = ''): Promise<Family[]> {
-  const overview$ = node.query(['coordination', { type: 'overview', name: '' }], {
-    consistency: 'stale',
-    timeout: TIMEOUT,
-  }) as Observable<Overview>
+  const ask = (step: object) =>
+    node.query(['coordination', step], {
+      consistency: 'stale',
+      timeout: TIMEOUT,
+    }) as Observable<Overview>
+  const overview$ = askInSteps({ type: 'overview', name: '' }, ask, node.scheduler)
   const overview = await firstValueFrom(overview$.pipe(catchError(() => of(undefined))))
   return overview === undefined ? [] : familiesOf(groupsOf(overview.queues, prefix), Date.now())
 }
@@ -84,7 +87,7 @@ function familiesOf(groups: readonly Group[], now: number): Family[] {
     {
       name: 'rxraft_jobs_dropped_firings_total',
       type: 'counter',
-      help: 'Firings of stored schedules that did not run.',
+      help: 'Firings of schedules that did not run.',
       samples: DROP_REASONS.flatMap((reason) =>
         samples(({ dropped }) => dropped?.[reason], { reason }),
       ),

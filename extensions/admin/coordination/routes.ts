@@ -10,6 +10,7 @@ import type {
   JobInfo,
   StoredSchedule,
 } from 'rxraft/coordination'
+import { askInSteps } from 'rxraft/internal'
 import { sendLarge } from '../http/outflow.ts'
 import { choiceParam, integerParam, queryOptionsOf } from '../http/parameters.ts'
 import { json, refuse, type HttpReply } from '../http/replies.ts'
@@ -171,7 +172,11 @@ const ask = async <T extends CoordinationQuery['type']>(
   sent: CoordinationQuery & { readonly type: T },
 ) =>
   (await firstValueFrom(
-    service.node.query(['coordination', sent], queryOptionsOf(params)),
+    askInSteps(
+      sent,
+      (step) => service.node.query(['coordination', step], queryOptionsOf(params)),
+      service.node.scheduler,
+    ),
   )) as CoordinationQueryResult<T>
 
 function nameIn(params: URLSearchParams, parameter: string): string {

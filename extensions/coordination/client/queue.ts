@@ -16,6 +16,7 @@ import {
   takeWhile,
   type Observable,
 } from 'rxjs'
+import { askInSteps } from 'rxraft/internal'
 import * as check from '../checks.ts'
 import { JobFailed, JobNotFound } from '../errors.ts'
 import { newJob } from '../newJob.ts'
@@ -27,6 +28,7 @@ import {
   type JobChange,
   type JobInfo,
   type JobOptions,
+  type JobsQuery,
   type JobState,
   type NewJob,
   type QueueEvent,
@@ -220,12 +222,10 @@ export function createQueue<T, R>(context: QueueContext, producer: Producer): Qu
       // A server of version 0.2 would ignore the offset, but refuses the other type.
       const type = offset === 0 ? 'jobs' : 'laterJobs'
       const page = { name, state, limit, offset }
-      const jobs = await toPromise(
-        after === undefined
-          ? link.query({ type, ...page })
-          : link.query({ type: 'jobsAfter', ...page, after }),
-        options,
-      )
+      const query: JobsQuery =
+        after === undefined ? { type, ...page } : { type: 'jobsAfter', ...page, after }
+      const ask = (step: JobsQuery) => link.query<JobsQuery['type']>(step)
+      const jobs = await toPromise(askInSteps(query, ask, link.scheduler), options)
       return jobs.map(decodeJob<T, R>)
     },
     counts: (options) => toPromise(link.query({ type: 'counts', name }), options),

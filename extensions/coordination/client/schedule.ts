@@ -1,5 +1,6 @@
 import {
   concat,
+  defaultIfEmpty,
   defer,
   EMPTY,
   exhaustMap,
@@ -25,6 +26,7 @@ import { newJob } from '../newJob.ts'
 import {
   CHALLENGE_TIMEOUT,
   MAX_SKEW,
+  queueOfRuns,
   type Command,
   type JobOptions,
   type NewJob,
@@ -34,6 +36,7 @@ import { FIRINGS_KEEP } from '../retention.ts'
 import type { Job } from './attempt.ts'
 import { BacklogWatch } from './backlogWatch.ts'
 import { untilAborted, type AbortOptions, type Work } from './calls.ts'
+import { Lateness } from './lateness.ts'
 import type { Link } from './link.ts'
 import { usingName } from './namesakes.ts'
 import { Timetable, type TimetableOptions } from './timetable.ts'
@@ -97,7 +100,7 @@ export function createSchedule(
     check.oneOf('wait', 'skip', 'allow')(overlap, 'overlap')
     const [key, concurrency] = overlap === 'allow' ? [undefined, MAX_OVERLAP] : [name, 1]
     const job = { key, attempts, backoff, jitter, maxLosses }
-    const queue = `${name}:firings`
+    const queue = queueOfRuns(name)
     const jobOf = (due: Date): NewJob => newJob(link, due, job)
     check.callable(handle, 'work')
     // Throws for a bad option.
@@ -167,13 +170,17 @@ export function firings(
     let after = 0
     let next: number | undefined
     let isBehind = false
+    const lateness = new Lateness(link, timetable, jobs?.unlessBusy)
     const advance = (result: ResultOf<'fire'>): void => {
       after = result.after
       isBehind = result.isBehind === true
       next = timetable.next(after)
     }
     const take = (due: number): Observable<Firing> =>
-      fire(due, isBehind ? { isBehind } : {}).pipe(
+      fire(lateness, due, {
+        ...(isBehind && { isBehind }),
+        ...skippedBetween(timetable, after, due),
+      }).pipe(
         tap(advance),
         tap(() => jobs?.onDue?.(due)),
         mergeMap(({ fence }) => (fence === undefined ? EMPTY : of({ due: new Date(due), fence }))),
@@ -196,7 +203,7 @@ export function firings(
       if (isStopping) return NEVER
       const now = clock.now()
       if (after > now + MAX_SKEW) return lookBack()
-      if (next !== undefined && next <= now) next = timetable.nextWanted(after, now)
+      next = lateness.wantedFrom(next, now)
       if (next === undefined) return of(undefined)
       return next <= now ? take(next) : link.alarm(next + clock.error)
     }
@@ -211,12 +218,17 @@ export function firings(
   }).pipe(link.untilStopped(), takeUntil(whenClosed(link, name)))
 }
 
+function skippedBetween(timetable: Timetable, after: number, due: number) {
+  const count = timetable.count(timetable.next(after) ?? due, due)
+  return count > 0 && { skipped: { after, count } }
+}
+
 const usedUp = (name: string, after: number, now: number): string =>
   `the schedule ${name} cannot fire before ${new Date(after).toISOString()}, because a wall clock has used up the times until then. ` +
   `This host shows ${new Date(now).toISOString()}. Correct the wrong clock, then call unschedule(${JSON.stringify(name)}): the schedule begins again`
 
 function commandsOf(link: Link, name: string, timetable: Timetable, jobs: FiringJobs | undefined) {
-  const { expression, timeZone } = timetable
+  const { expression, timeZone, missed, missedAfter } = timetable
   const { process } = link.presence
   const fieldsAt = (time: number) => ({
     name,
@@ -233,8 +245,9 @@ function commandsOf(link: Link, name: string, timetable: Timetable, jobs: Firing
       }),
     )
   const fire = (
+    lateness: Lateness,
     due: number,
-    flags: Pick<Command<'fire'>, 'hasWaited' | 'isBehind'>,
+    flags: Pick<Command<'fire'>, 'hasWaited' | 'isBehind' | 'skipped'>,
   ): Observable<ResultOf<'fire'>> => {
     const add = jobs && { queue: jobs.queue, job: jobs.jobOf(new Date(due)) }
     const firing = {
@@ -243,14 +256,22 @@ function commandsOf(link: Link, name: string, timetable: Timetable, jobs: Firing
       hasWaited: false,
       ...flags,
       unlessBusy: jobs?.unlessBusy === true,
+      timing: { missed, missedAfter },
       at: link.clock.now(),
     }
     const again$ = timer(CHALLENGE_TIMEOUT, link.scheduler).pipe(
-      mergeMap(() => fire(due, { hasWaited: true })),
+      mergeMap(() => fire(lateness, due, { hasWaited: true })),
     )
-    return link
-      .deliver({ type: 'fire', ...fieldsAt(due), ...firing })
-      .pipe(mergeMap((result) => (result.isChallenging === true ? again$ : of(result))))
+    return link.deliver({ type: 'fire', ...fieldsAt(due), ...firing }).pipe(
+      tap(() => lateness.onAnswer()),
+      takeUntil(lateness.whenMissed(due)),
+      defaultIfEmpty(undefined),
+      mergeMap((result) => {
+        // This waits until the cluster is back, and says which times are left.
+        if (result === undefined) return register({ isDefence: true })
+        return result.isChallenging === true ? again$ : of(result)
+      }),
+    )
   }
   return { register, fire }
 }

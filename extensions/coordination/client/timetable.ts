@@ -19,8 +19,8 @@ export class Timetable {
   readonly timeZone: string
   /** Returns `undefined` if the expression names no later time. */
   readonly next: Next
-  readonly #missed: TimetableOptions['missed']
-  readonly #missedAfter: number
+  readonly missed: Timing['missed']
+  readonly missedAfter: number
 
   constructor(
     readonly expression: string,
@@ -31,21 +31,16 @@ export class Timetable {
     check.oneOf('skip', 'once', 'all')(missed, 'missed')
     check.duration(100)(missedAfter, 'missedAfter')
     this.timeZone = timeZone
-    this.#missed = missed
-    this.#missedAfter = missedAfter
+    this.missed = missed
+    this.missedAfter = missedAfter
     this.next = next ?? nextOf(expression, timeZone)
-  }
-
-  /** Like `next`, but leaves out the missed firings that are not wanted. */
-  nextWanted(after: number, now: number): number | undefined {
-    return this.wantedFrom(this.next(after), now)
   }
 
   /** The first wanted firing from this one on. */
   wantedFrom(next: number | undefined, now: number): number | undefined {
-    const missedUpTo = now - this.#missedAfter
-    if (next === undefined || next > missedUpTo || this.#missed === 'all') return next
-    return this.#missed === 'skip' ? this.next(missedUpTo) : this.latest(next, missedUpTo)
+    const missedUpTo = now - this.missedAfter
+    if (next === undefined || next > missedUpTo || this.missed === 'all') return next
+    return this.missed === 'skip' ? this.next(missedUpTo) : this.latest(next, missedUpTo)
   }
 
   /** The number of times from `first` on that come before the time `end`. */

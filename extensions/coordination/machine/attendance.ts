@@ -1,4 +1,4 @@
-// When a queue with stored schedules had no worker, or was paused. In doubt it had one: a late run is better than none.
+// When a queue with schedules had no worker, or was paused. In doubt it had one: a late run is better than none.
 
 import { withOutage, type Outage } from '../outages.ts'
 import type { Command } from '../protocol.ts'
@@ -10,8 +10,10 @@ const WAKE_UP_TIME = 10_000
 /** While any job runs, the checks of its session bring a tick within this many ms. */
 const MAX_TICK_GAP = 300_000
 
-const isTracked = (tx: Transaction, { schedules = 0 }: Readonly<QueueRow>): boolean =>
-  schedules > 0 && tx.hasFifthRules
+const isTracked = (
+  tx: Transaction,
+  { schedules = 0, hasCronJobs = false }: Readonly<QueueRow>,
+): boolean => (schedules > 0 || hasCronJobs) && tx.hasFifthRules
 
 const serverTime = ({ clock: { wall = 0 } }: Transaction, { lastDue = 0 }: QueueRow): number =>
   Math.max(wall, lastDue)

@@ -1,8 +1,9 @@
 // Which firings of a stored schedule run, under the fifth rules: `overlap` decides when a firing could start, and `missed` until it does.
 
 import { MIN_OUTAGE } from '../outages.ts'
-import type { DroppedFirings } from '../protocol.ts'
+import type { DroppedFirings, Timing } from '../protocol.ts'
 import { outagesAt } from './attendance.ts'
+import { isPiledUp, isWaiting } from './heap.ts'
 import { isHidden } from './hidden.ts'
 import { isUnfinished, replaceJob } from './jobs.ts'
 import type { JobRow, QueueOutage, QueueRow, StoredScheduleRow as Row } from './tables.ts'
@@ -14,13 +15,18 @@ const MAX_OPEN = 3
 
 const NONE: DroppedFirings = { missed: 0, overlapped: 0, replaced: 0 }
 
+export const addDropped = (
+  dropped = NONE,
+  why: keyof DroppedFirings,
+  count: number,
+): DroppedFirings => ({ ...dropped, [why]: dropped[why] + count })
+
 /** Counts in the queue, and returns the schedule with its own count. */
 export function withDropped(tx: Transaction, row: Row, why: keyof DroppedFirings, count = 1): Row {
   if (count === 0) return row
-  const add = (dropped = NONE) => ({ ...dropped, [why]: dropped[why] + count })
   const queue = tx.queue(row.queue)
-  queue.dropped = add(queue.dropped)
-  return { ...row, dropped: add(row.dropped) }
+  queue.dropped = addDropped(queue.dropped, why, count)
+  return { ...row, dropped: addDropped(row.dropped, why, count) }
 }
 
 const isDroppable = ({ firing, attempt, isRequested }: JobRow): boolean =>
@@ -29,7 +35,10 @@ const isDroppable = ({ firing, attempt, isRequested }: JobRow): boolean =>
 const firedAt = (job: JobRow): number => job.firedAt ?? job.addedAt!
 
 /** The oldest jobs of a schedule that can matter to a later firing, and the id at which the next search begins. */
-export function openJobs({ tables }: Transaction, row: Row): { jobs: JobRow[]; from?: number } {
+export function openJobs(
+  { tables }: Pick<Transaction, 'tables'>,
+  row: Row,
+): { jobs: JobRow[]; from?: number } {
   const { queue, name, lastJobId, openFrom = lastJobId } = row
   if (lastJobId === 0) return { jobs: [] }
   const ids =
@@ -46,12 +55,18 @@ export function openJobs({ tables }: Transaction, row: Row): { jobs: JobRow[]; f
   return from === undefined ? { jobs } : { jobs, from }
 }
 
-/** Whether a job that has fired at this time has waited in an outage for `missedAfter`. */
+/** Whether a job has waited in an outage for so many ms, from a time on. */
+export const hasWaited = (
+  outages: readonly QueueOutage[],
+  id: number,
+  time: number,
+  ms: number,
+): boolean =>
+  outages.some(({ from, to, lastId }) => id <= lastId && to - Math.max(from, time) >= ms)
+
+/** The same for `missedAfter`, and a job that has fired at this time. */
 const isLate = (outages: readonly QueueOutage[], row: Row, id: number, time: number): boolean =>
-  outages.some(
-    ({ from, to, lastId }) =>
-      id <= lastId && to - Math.max(from, time + (row.job.delay ?? 0)) >= row.timing.missedAfter,
-  )
+  hasWaited(outages, id, time + (row.job.delay ?? 0), row.timing.missedAfter)
 
 function isMissed(
   { tables }: Transaction,
@@ -76,14 +91,27 @@ interface Firing {
   readonly readyAt: number
 }
 
-function overlaps({ timing, job: { delay = 0 } }: Row, firing: Firing, job: JobRow): boolean {
-  const time = firing.due + delay
+/** Whether an earlier job is in the way of a firing that was to start at `time`. */
+export function overlaps(
+  timing: Pick<Timing, 'missed' | 'missedAfter'>,
+  time: number,
+  readyAt: number,
+  job: JobRow,
+): boolean {
   const isUnderWay = job.state === 'running' || (job.state === 'delayed' && job.attempt > 0)
   // After an outage, the job may have died long ago, or have begun only after this time.
   const isCatchingUp =
-    firing.readyAt - time >= timing.missedAfter ||
-    (timing.missed === 'all' && (job.startedAt ?? 0) > time)
-  return timing.overlap === 'skip' && isUnderWay && !isCatchingUp
+    readyAt - time >= timing.missedAfter || (timing.missed === 'all' && (job.startedAt ?? 0) > time)
+  return isUnderWay && !isCatchingUp
+}
+
+/** `openJobs` finds only the beginning of a pile. */
+function endOfPile({ tables }: Transaction, { queue, name }: Row): JobRow | undefined {
+  for (const id of tables.scheduledJobs.page([queue, name], MAX_EARLIER, 0, true)) {
+    const job = tables.jobs.get([queue, id])
+    if (isWaiting(job) && isDroppable(job)) return job
+  }
+  return undefined
 }
 
 /** Settles a firing that could start now with the earlier jobs of its schedule. */
@@ -93,21 +121,26 @@ export function admit(
   firing: Firing,
   earlier: readonly JobRow[],
 ): { row: Row; needsJob: boolean } {
-  if (earlier.some((job) => overlaps(row, firing, job)))
+  const { due, value, readyAt } = firing
+  const time = due + (row.job.delay ?? 0)
+  if (
+    row.timing.overlap === 'skip' &&
+    earlier.some((job) => overlaps(row.timing, time, readyAt, job))
+  )
     return { row: withDropped(tx, row, 'overlapped'), needsJob: false }
   const waiting = earlier.filter((job) => isDroppable(job) && job.state !== 'delayed')
   if (waiting.length === 0 || row.timing.missed === 'all') return { row, needsJob: true }
   const queue = tx.queue(row.queue)
-  const { due, value } = firing
-  const outages = outagesAt(tx, queue, due + (row.job.delay ?? 0))
+  const outages = outagesAt(tx, queue, time)
   if (row.timing.overlap !== 'skip') {
     const missed = waiting.filter((job) => isMissed(tx, outages, row, job, due))
     // The latest job goes first, because a removal changes the next job with its key.
     for (const job of missed.reverse()) replaceJob(tx, queue, job, undefined)
-    return { row: withDropped(tx, row, 'missed', missed.length), needsJob: true }
+    if (missed.length > 0 || !isPiledUp(tx.counters, () => queue, row))
+      return { row: withDropped(tx, row, 'missed', missed.length), needsJob: true }
   }
   // The job keeps its place, or a long queue would never get to it.
-  const job = waiting.at(-1)!
+  const job = (earlier.length === MAX_OPEN && endOfPile(tx, row)) || waiting.at(-1)!
   const later = { value, firedAt: firing.firedAt, firing: { schedule: row.name, due } }
   replaceJob(tx, queue, job, { ...job, ...later })
   const why = isLate(outages, row, job.id, job.addedAt!) ? 'missed' : 'replaced'

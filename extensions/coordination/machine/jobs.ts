@@ -3,6 +3,7 @@
 import { ConfigError } from 'rxraft'
 import { MAX_PRIORITY } from '../checks.ts'
 import type { EncodedJob, JobChange, JobState, Suspicion } from '../protocol.ts'
+import { countWaiting } from './heap.ts'
 import { countForSchedule, isHidden } from './hidden.ts'
 import type { JobRow, Key, QueueRow, RemovedJob, StoredState, Tables } from './tables.ts'
 import { cancelTimer } from './timers.ts'
@@ -155,6 +156,7 @@ export function replaceJob(
   }
   publishChange(tx, queue, before, after)
   if (firing !== undefined) {
+    countWaiting(tx, before, after)
     countForSchedule(tx.tables, queue, before, after)
     if (before === undefined) tx.tables.scheduledJobs.set([name, firing.schedule, id], id)
     if (after === undefined) tx.tables.scheduledJobs.delete([name, firing.schedule, id])

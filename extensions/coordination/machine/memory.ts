@@ -9,9 +9,9 @@ import type {
   Versioned,
 } from '../protocol.ts'
 import { applyCommand } from './apply.ts'
+import { sizeOfSchedule } from './heap.ts'
 import { sizeOf } from './jobs.ts'
 import { answerQuery } from './query.ts'
-import { sizeOfSchedule } from './scheduleQueries.ts'
 import { inDatabase } from './sqlite.ts'
 import {
   createTables,

@@ -2,7 +2,9 @@ import { checkQuery } from '../checks.ts'
 import {
   RULES,
   type EncodedJob,
+  type JobsQuery as Page,
   type LockInfo,
+  type LockKind,
   type Overview,
   type Query,
   type QueryResult,
@@ -22,7 +24,7 @@ import { idByOnce } from './once.ts'
 import { dueSchedules, findSchedule, listSchedules } from './scheduleQueries.ts'
 import { sharedOf } from './shared.ts'
 import { grows, spaceUses, surplus } from './space.ts'
-import type { JobRow, Key, QueueRow, Tables } from './tables.ts'
+import type { JobRow, Key, LockRow, QueueRow, Table, Tables } from './tables.ts'
 import { dueOf } from './timers.ts'
 import { countersOf, freeSlots, hasWork, queueOf } from './transaction.ts'
 
@@ -32,14 +34,31 @@ const MAX_LIST_BYTES = 1024 * 1024
 const MAX_PRIORITIES = 100
 /** A list ends after it has passed this many hidden jobs. */
 const MAX_HIDDEN = 10_000
+/** A step of a list passes this many jobs of its `offset`. */
+const JOBS_PER_STEP = 2000
+/** A step of an overview reads this many rows of each kind. */
+const ROWS_PER_STEP = 256
+
+/** Only `askInSteps` gets one, and hides it from its caller. */
+interface Step {
+  readonly rest: Partial<Query>
+  readonly found?: Overview
+}
+
+/** Clients up to 0.6 need the whole answer at once. */
+const takesSteps = (query: Query): boolean => 'inSteps' in query
 
 export function answerQuery(tables: Tables, query: Query): QueryResult {
   checkQuery(query)
+  return answer(tables, query) as QueryResult
+}
+
+function answer(tables: Tables, query: Query): QueryResult | Step {
   switch (query.type) {
     case 'clock':
       return countersOf(tables).clock
     case 'overview':
-      return overview(tables, query.name)
+      return overview(tables, query)
     case 'counts':
       return describeQueue(tables, queueOf(tables, query.name))
     case 'job':
@@ -52,9 +71,9 @@ export function answerQuery(tables: Tables, query: Query): QueryResult {
     case 'jobs':
     case 'laterJobs':
     case 'jobsAfter':
-      return listJobs(tables, query)
+      return isFar(tables, query) ? skipJobs(tables, query) : listJobs(tables, query)
     case 'holder':
-      return { lock: listLocks(tables, [query.kind, query.name])[0] }
+      return { lock: listLocks(tables, tables.locks.scan([query.kind, query.name]))[0] }
     case 'shared':
       return sharedOf(tables, query.name)
     case 'storedSchedule':
@@ -78,18 +97,41 @@ export function answerQuery(tables: Tables, query: Query): QueryResult {
   }
 }
 
-function overview(tables: Tables, prefix: string): Overview {
-  const select = <T extends { readonly name: string }>(rows: T[]): T[] =>
-    rows
-      .filter(({ name }) => name.startsWith(prefix))
-      .sort((a, b) => Number(a.name > b.name) - Number(a.name < b.name))
-  return {
-    queues: select(tables.queues.scan([])).map((queue) => describeQueue(tables, queue)),
-    schedules: select(tables.schedules.scan([])).map(
-      ({ name, expression, timeZone, last, next }) => ({ name, expression, timeZone, last, next }),
-    ),
-    locks: select(listLocks(tables, [])),
+const sorted = <T extends { readonly name: string }>(rows: T[]): T[] =>
+  [...rows].sort((a, b) => Number(a.name > b.name) - Number(a.name < b.name))
+
+function overview(tables: Tables, query: Query<'overview'>): Overview | Step {
+  const { name: start, after = [] } = query
+  const limit = takesSteps(query) ? ROWS_PER_STEP : undefined
+  const read = <T>(table: Table<T>, prefix: Key, last?: string): T[] => {
+    // A client's rights were checked only for `start`.
+    const from =
+      last && last.startsWith(start) ? [...prefix, last, Number.MAX_SAFE_INTEGER] : undefined
+    return table.scanNames(prefix, start, limit, from)
   }
+  const readLocks = (kind: LockKind, last?: string): LockRow[] => {
+    const rows = read(tables.locks, [kind], last)
+    if (rows.length !== limit) return rows
+    const { name, fence } = rows.at(-1)!
+    return rows.concat(tables.locks.scan([kind, name], undefined, [kind, name, fence + 1]))
+  }
+  const lists = [
+    read(tables.queues, [], after[0]),
+    read(tables.schedules, [], after[1]),
+    readLocks('leader', after[2]),
+    readLocks('lock', after[3]),
+  ] as const
+  const [queues, schedules, leaders, locks] = lists
+  const found = {
+    queues: sorted(queues).map((queue) => describeQueue(tables, queue)),
+    schedules: sorted(schedules).map(({ name, expression, timeZone, last, next, dropped }) => ({
+      ...{ name, expression, timeZone, last, next },
+      ...(dropped && { dropped: { ...dropped } }),
+    })),
+    locks: sorted(listLocks(tables, leaders.concat(locks))),
+  }
+  if (lists.every(({ length }) => length < (limit ?? Infinity))) return found
+  return { found, rest: { after: lists.map((rows, i) => rows.at(-1)?.name ?? after[i] ?? '') } }
 }
 
 function describeQueue(tables: Tables, stored: QueueRow): QueueInfo {
@@ -155,8 +197,6 @@ function dueAtOf(tables: Tables, name: string, job: JobRow): number | undefined 
   return job.attempt === 0 && job.addedAt !== undefined ? job.addedAt + timer.time : undefined
 }
 
-type Page = Query<'jobs' | 'laterJobs' | 'jobsAfter'>
-
 function idsOfPage(tables: Tables, page: Page): number[] {
   const { name, state, limit, offset = 0 } = page
   if (page.type === 'jobsAfter') {
@@ -182,6 +222,21 @@ function* jobsOfPage(tables: Tables, page: Page): Generator<JobRow> {
   }
 }
 
+/** Whether a page is more than a step away from each place that it can count from. */
+function isFar(tables: Tables, page: Page): boolean {
+  const { type, name, state, offset = 0 } = page
+  if (!takesSteps(page) || offset <= JOBS_PER_STEP) return false
+  const queue = queueOf(tables, name)
+  const count = queue[state] + (state === 'waiting' ? queue.blocked : 0)
+  return type === 'jobsAfter' || Boolean(queue.sweeps) || count - offset > JOBS_PER_STEP
+}
+
+function skipJobs(tables: Tables, page: Page): Step | [] {
+  const [last] = jobsOfPage(tables, { ...page, offset: JOBS_PER_STEP - 1, limit: 1 })
+  const offset = page.offset! - JOBS_PER_STEP
+  return last ? { rest: { type: 'jobsAfter', after: cursorOf(last), offset } } : []
+}
+
 function listJobs(tables: Tables, page: Page): EncodedJob[] {
   const jobs: EncodedJob[] = []
   let bytes = 0
@@ -193,9 +248,9 @@ function listJobs(tables: Tables, page: Page): EncodedJob[] {
   return jobs
 }
 
-function listLocks(tables: Tables, prefix: Key): LockInfo[] {
+function listLocks(tables: Tables, rows: readonly LockRow[]): LockInfo[] {
   const locks: (Omit<LockInfo, 'waiting'> & { waiting: number })[] = []
-  for (const { kind, name, fence, session } of tables.locks.scan(prefix)) {
+  for (const { kind, name, fence, session } of rows) {
     const last = locks.at(-1)
     if (last?.kind === kind && last.name === name) last.waiting++
     else

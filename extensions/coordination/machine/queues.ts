@@ -22,7 +22,7 @@ export function addJob(
   queue: QueueRow,
   job: NewJob,
   at?: number,
-  scheduled?: Pick<JobRow, 'firing' | 'firedAt' | 'isCounted'>,
+  scheduled?: Pick<JobRow, 'firing' | 'firedAt' | 'isCounted' | 'cron'>,
 ): number {
   const { key, once, delay = 0 } = job
   const { name } = queue

@@ -6,24 +6,15 @@ import {
   type Query,
   type QueryResult,
 } from '../protocol.ts'
+import { openJobs } from './firings.ts'
+import { isPiledUp, isWaiting, sizeOfSchedule } from './heap.ts'
 import type { ScheduleEntry, StoredScheduleRow, Tables } from './tables.ts'
+import { countersOf, queueOf } from './transaction.ts'
 
 /** A command advances at most this many schedules, so that none takes long. */
 const MAX_DUE = 256
 /** A list reads this many rows at a time, because large values end it early. */
 const ROWS_PER_READ = 128
-
-/** The bytes and characters that users have put into a schedule. */
-export const sizeOfSchedule = ({
-  name,
-  job,
-  timing: { when },
-}: Pick<EncodedSchedule, 'name' | 'job' | 'timing'>): number =>
-  name.length +
-  job.value.length +
-  (job.key?.length ?? 0) +
-  (job.trace?.length ?? 0) +
-  (typeof when === 'string' ? when.length : 0)
 
 const show = ({
   name,
@@ -71,12 +62,19 @@ export function listSchedules(
 }
 
 export function dueSchedules(
-  { storedSchedules, schedulesByNext, schedulesByAfter, counters }: Tables,
+  tables: Tables,
   { now, from }: Query<'dueSchedules'>,
 ): QueryResult<'dueSchedules'> {
+  const { storedSchedules, schedulesByNext, schedulesByAfter } = tables
+  const counters = countersOf(tables)
   const read = (key: ScheduleEntry): DueSchedule => {
-    const { queue, name, number, timing, after, next, firedUpTo, job } = storedSchedules.get(key)!
-    return { queue, name, number, timing, after, next, firedUpTo, delay: job.delay ?? 0 }
+    const row = storedSchedules.get(key)!
+    const { queue, name, number, timing, after, next, firedUpTo, job } = row
+    const mustWait =
+      timing.missed === 'all' &&
+      isPiledUp(counters, (it) => queueOf(tables, it), row) &&
+      openJobs({ tables }, row).jobs.some(isWaiting)
+    return { queue, name, number, timing, after, next, firedUpTo, delay: job.delay ?? 0, mustWait }
   }
   const firstFrom = (key: readonly number[]): number =>
     schedulesByNext.scan([], 1, key).map(read)[0]?.next ?? NO_NEXT
@@ -87,5 +85,5 @@ export function dueSchedules(
     due.push(schedule)
   }
   const ahead = schedulesByAfter.scan([], MAX_DUE, [now + MAX_SKEW]).map(read)
-  return { ahead, due, wakeAt: firstFrom([now + 1]), rules: counters.get([])?.rules ?? 0 }
+  return { ahead, due, wakeAt: firstFrom([now + 1]), rules: counters.rules ?? 0 }
 }

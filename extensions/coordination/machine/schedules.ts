@@ -1,6 +1,7 @@
 // Subscribers work out the times, because servers may differ in their data of time zones.
 
 import { CHALLENGE_TIMEOUT, type Command, type ResultOf } from '../protocol.ts'
+import { addCronJob, countDropped } from './cronJobs.ts'
 import { gapFrom, split, withGap, type Gap } from './gaps.ts'
 import { addJob } from './queues.ts'
 import type { QueueRow, ScheduleRow } from './tables.ts'
@@ -43,6 +44,8 @@ function gapsUpTo(tx: Transaction, known: ScheduleRow | undefined, after: number
   return { gaps: hasLeapt ? withGap(gaps, [known?.after ?? 0, after]) : gaps }
 }
 
+const droppedOf = (known: ScheduleRow | undefined) => known?.dropped && { dropped: known.dropped }
+
 /** The latest subscriber sets the expression. A new or changed schedule has missed nothing. */
 export function schedule(tx: Transaction, command: Command<'schedule'>): ResultOf<'schedule'> {
   const { schedules } = tx.tables
@@ -56,7 +59,7 @@ export function schedule(tx: Transaction, command: Command<'schedule'>): ResultO
   const after = Math.max(command.after, known?.last ?? 0)
   if (isDefence) return { after }
   const row = { name, expression, timeZone, last: known?.last, next, after }
-  schedules.set([name], { ...row, ...use, ...gapsUpTo(tx, known, after) })
+  schedules.set([name], { ...row, ...use, ...gapsUpTo(tx, known, after), ...droppedOf(known) })
   return { after }
 }
 
@@ -77,7 +80,12 @@ export function fire(tx: Transaction, command: Command<'fire'>): ResultOf<'fire'
     after: due,
     ...use,
     ...gapsUpTo(tx, known, due),
+    ...droppedOf(known),
   })
+  const { skipped, add } = command
+  // Otherwise another subscriber has fired since then.
+  if (tx.hasFifthRules && skipped && skipped.after === known?.after)
+    countDropped(tx, name, add && tx.queue(add.queue), 'missed', skipped.count)
   return grant(tx, command)
 }
 
@@ -94,9 +102,11 @@ function fireInGap(
   return { ...grant(tx, command), isBehind: true }
 }
 
-function grant(tx: Transaction, { due, add, unlessBusy = false, at }: Command<'fire'>) {
+function grant(tx: Transaction, command: Command<'fire'>) {
+  const { due, add, unlessBusy = false, at, timing } = command
   const queue = add && tx.queue(add.queue)
-  if (queue && !(unlessBusy && isBusy(queue))) addJob(tx, queue, add.job, at)
+  if (queue && timing && tx.hasFifthRules) addCronJob(tx, queue, command)
+  else if (queue && !(unlessBusy && isBusy(queue))) addJob(tx, queue, add.job, at)
   return { after: due, fence: tx.nextFence() }
 }
 

@@ -1,9 +1,9 @@
 // What a server at its limit needs to know.
 
 import type { Command, JobState, QueryResult, SpaceUse } from '../protocol.ts'
+import { sizeOfSchedule } from './heap.ts'
 import { idsAt, jobsIn, sizeOf } from './jobs.ts'
 import { windowOf } from './limits.ts'
-import { sizeOfSchedule } from './scheduleQueries.ts'
 import { isBusy } from './schedules.ts'
 import type { QueueRow, Tables } from './tables.ts'
 import { countersOf, queueOf } from './transaction.ts'
@@ -15,6 +15,17 @@ const SAMPLE = 16
 const MAX_USES = 10
 /** Rows without a counter are counted up to this number. */
 const MAX_ROWS = 100_000
+/** Only so many queues are sampled. */
+const MAX_QUEUES = 1000
+
+const longestQueues = ({ queues }: Tables, length: (queue: QueueRow) => number): QueueRow[] =>
+  queues
+    .scan([], MAX_ROWS)
+    .sort((a, b) => length(b) - length(a))
+    .slice(0, MAX_QUEUES)
+
+const rowsOf = ({ waiting, blocked, delayed, running, done, failed, schedules = 0 }: QueueRow) =>
+  waiting + blocked + delayed + running + done + failed + schedules
 
 /** Locks and running jobs end with their processes, and done jobs with the retention, so they do not count. */
 export function grows(tables: Tables, command: Command): boolean {
@@ -30,8 +41,9 @@ export function grows(tables: Tables, command: Command): boolean {
     return command.cost > 0 && tables.windows.get(windowOf(tables, command)) === undefined
   if (type === 'schedule') return tables.schedules.get([command.name]) === undefined
   if (type === 'fire') {
-    const { add, unlessBusy } = command
-    return add !== undefined && !unlessBusy && isBusy(queueOf(tables, add.queue))
+    const { add, unlessBusy, timing } = command
+    const keepsOneJob = unlessBusy === true && timing?.missed !== 'all'
+    return add !== undefined && !keepsOneJob && isBusy(queueOf(tables, add.queue))
   }
   const isIdleWorker = type === 'work' && command.reports.length === 0
   return (
@@ -66,17 +78,17 @@ const usesOfQueue = (tables: Tables, queue: QueueRow): SpaceUse[] =>
     .concat(useOfSchedules(tables, queue))
 
 export function spaceUses(tables: Tables): SpaceUse[] {
-  const { queues, shared, timers, schedules } = tables
+  const { shared, timers, schedules } = tables
   return [
-    ...queues.scan([]).flatMap((queue) => usesOfQueue(tables, queue)),
-    useOf('shared values', shared.scan([]), ({ value }) => value!.length),
+    ...longestQueues(tables, rowsOf).flatMap((queue) => usesOfQueue(tables, queue)),
+    useOf('shared values', shared.scan([], MAX_ROWS), ({ value }) => value!.length),
     useOf('limits', timers.scan(['limit'], MAX_ROWS), ({ subject }) => subject[1].length),
     useOf(
       '`once` texts',
       timers.scan(['once'], MAX_ROWS),
       ({ subject }) => String(subject[2]).length,
     ),
-    useOf('schedules', schedules.scan([]), ({ name }) => name.length),
+    useOf('schedules', schedules.scan([], MAX_ROWS), ({ name }) => name.length),
   ]
     .filter(({ count }) => count > 0)
     .sort((a, b) => b.bytes - a.bytes)
@@ -88,8 +100,7 @@ const MIN_SURPLUS_BYTES = 2 ** 20
 
 /** The older half of the done jobs, in the queues where they take the most space. */
 export function surplus(tables: Tables): QueryResult<'surplus'> {
-  const uses = tables.queues
-    .scan([])
+  const uses = longestQueues(tables, ({ done }) => done)
     .filter(({ done }) => done > 1)
     .map((queue) => ({ queue, bytes: useOfState(tables, queue, 'done').bytes }))
   const total = uses.reduce((sum, { bytes }) => sum + bytes, 0)
@@ -98,7 +109,13 @@ export function surplus(tables: Tables): QueryResult<'surplus'> {
   return uses
     .filter(({ bytes }) => bytes >= total / uses.length)
     .map(({ queue }) => {
-      const [id] = idsAt(tables, queue, 'done', Math.floor(queue.done / 2) - 1, 1)
+      const [id] = idsAt(
+        tables,
+        queue,
+        'done',
+        Math.min(Math.floor(queue.done / 2), MAX_ROWS) - 1,
+        1,
+      )
       return { name: queue.name, upTo: tables.jobs.get([queue.name, id!])!.order }
     })
 }

@@ -85,7 +85,8 @@ interface Rows {
 export type ScheduleEntry = readonly [queue: string, name: string]
 
 /** Each new timing draws a new `number`. */
-export interface StoredScheduleRow extends EncodedSchedule, Omit<DueSchedule, 'delay'> {
+export interface StoredScheduleRow
+  extends EncodedSchedule, Omit<DueSchedule, 'delay' | 'mustWait'> {
   /** Times before `firedUpTo` that have not fired. */
   readonly gaps: readonly Gap[]
   /** 0 before the first job. */
@@ -161,6 +162,10 @@ export interface Counters {
   readonly heaps?: readonly (readonly [server: string, bytes: number])[]
   /** Under the fifth rules, the memory that all stored schedules take once they have fired. */
   readonly scheduleBytes?: number
+  /** The memory of their jobs that wait. Counted once a heap is known. */
+  readonly waitingBytes?: number
+  /** The last queue whose lane a tick has served, if further ones follow. */
+  readonly servedQueue?: string | undefined
 }
 
 export type WindowKey =
@@ -263,6 +268,8 @@ export interface QueueRow extends Record<StoredState, number> {
   freedAt?: number | undefined
   /** The number of its stored schedules. */
   schedules?: number
+  /** `repeat` or `schedule(…).run` has added a job that can be missed. */
+  hasCronJobs?: boolean
   dropped?: DroppedFirings
   outages?: readonly QueueOutage[]
   /** The time of the latest firing. */
@@ -323,6 +330,14 @@ export interface JobRow {
   readonly onceUntil?: OnceUntil
   /** For the job of a stored schedule. */
   readonly firing?: { readonly schedule: string; readonly due: number }
+  /** For a job of `repeat` or `schedule(…).run`. It is missed once an outage has lasted for `missedAfter` from `lateFrom` on. */
+  readonly cron?: {
+    readonly schedule: string
+    readonly lateFrom: number
+    readonly missedAfter: number
+    /** It is missed only if the schedule has fired after this time. */
+    readonly unlessLast?: number
+  }
   /** When its delay began, if not at `addedAt`: it has fired late, or a later firing has taken it over. */
   readonly firedAt?: number
   /** `runSchedule` has asked for it, so it is never dropped. */

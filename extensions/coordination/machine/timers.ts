@@ -1,6 +1,6 @@
 import type { Command } from '../protocol.ts'
 import { noteTick } from './attendance.ts'
-import type { Key, Table, Tables, Timer, TimerStart, TimerSubject } from './tables.ts'
+import type { Key, QueueRow, Table, Tables, Timer, TimerStart, TimerSubject } from './tables.ts'
 import type { Transaction } from './transaction.ts'
 
 /** A tick starts and fires at most this many timers, so that no command takes long. */
@@ -11,6 +11,8 @@ const TIMERS_PER_TURN = 50
 const STARTS_PER_TURN = 250
 /** Under the third rules, it also starts and fires as many as were set since the previous tick, up to this many. So it keeps up with any callers. */
 const MAX_EXTRA = 5000
+/** Under the fifth rules, it serves the lanes of this many queues. */
+const QUEUES_PER_TICK = 256
 /** New timers within this many ms share the tick that starts them. */
 const START_INTERVAL = 10
 /** Milliseconds between ticks while a limit is open: the precision of `retryAfter`. */
@@ -133,9 +135,11 @@ export function tick(
   const most = tx.hasSecondRules ? TIMERS_PER_TURN + extra : TIMERS_PER_TICK
   const mostStarts = tx.hasSecondRules ? STARTS_PER_TURN + extra : TIMERS_PER_TICK
   timerOrder.scan(NEW, mostStarts).filter(isKnown).forEach(start)
-  serveLanes(tx, NEW, isKnown, start)
+  const { servedQueue } = tx.counters
+  const queues = () => queuesAfter(tx, servedQueue)
+  serveLanes(tx, queues, NEW, isKnown, start)
   serveFirst(timerOrder, STARTED, most, isDue, end)
-  serveLanes(tx, STARTED, isDue, end)
+  serveLanes(tx, queues, STARTED, isDue, end)
   if (tx.hasThirdRules) noteStart(tx, known)
   tx.clock = { ...tx.clock, wakeAt: nextTickAt(tx) }
 }
@@ -173,18 +177,26 @@ function serveFirst<T>(
   }
 }
 
+/** Many queues take turns, so this notes where the next tick goes on. */
+function queuesAfter(tx: Transaction, name: string | undefined): QueueRow[] {
+  if (!tx.hasFifthRules) return tx.tables.queues.scan([])
+  const queues = tx.tables.queues.scan([], QUEUES_PER_TICK, name === undefined ? [] : [name, 0])
+  const servedQueue = queues[QUEUES_PER_TICK - 1]?.name
+  if (servedQueue !== name) tx.counters = { ...tx.counters, servedQueue }
+  return queues
+}
+
 /** While more timers are ready than a tick takes, each lane gets an equal share of a further turn. */
 function serveLanes(
   tx: Transaction,
+  queues: () => QueueRow[],
   stage: Key,
   isReady: (timer: Timer) => boolean,
   serve: (timer: Timer) => void,
 ): void {
-  const { timerOrder, laneOrder, queues } = tx.tables
+  const { timerOrder, laneOrder } = tx.tables
   if (!tx.hasSecondRules || !timerOrder.scan(stage, 1).some(isReady)) return
-  const ofQueues = queues
-    .scan([])
-    .flatMap(({ name, delayed }) => (delayed > 0 ? [['job', name]] : []))
+  const ofQueues = queues().flatMap(({ name, delayed }) => (delayed > 0 ? [['job', name]] : []))
   const heads = [...SHARED_LANES.map((type) => [type]), ...ofQueues]
     .flatMap((lane) => laneOrder.scan([...lane, ...stage], 1))
     .filter(isReady)

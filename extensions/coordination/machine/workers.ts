@@ -3,6 +3,7 @@
 import { workerName, type Command, type ResultOf, type TakenJob } from '../protocol.ts'
 import { addTotals, finish, isLastAttempt, NO_TOTALS, timeBetween, type Tally } from './attempts.ts'
 import { noteAnswer, noteRequest } from './attendance.ts'
+import { admitCronJob } from './cronJobs.ts'
 import { admitWaiting } from './firings.ts'
 import { firstSuspects, idsIn, replaceJob } from './jobs.ts'
 import { leftInWindow, shortenWindow, useWindow } from './limits.ts'
@@ -129,7 +130,7 @@ function* nextJobs(
     const before = dropped
     for (const id of nextIds(tx, queue, wants, wanted)) {
       const job = tx.tables.jobs.get([queue.name, id])!
-      if (admitWaiting(tx, queue, job)) yield job
+      if (admitWaiting(tx, queue, job) && admitCronJob(tx, queue, job)) yield job
       else {
         replaceJob(tx, queue, job, undefined)
         dropped++

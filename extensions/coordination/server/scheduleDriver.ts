@@ -47,6 +47,13 @@ const MAX_PLANNING = 10
 /** Each customer's schedule may have the same problem. */
 const MAX_WARNINGS = 100
 
+interface Passed {
+  readonly from: readonly number[]
+  readonly until: number
+}
+
+const NONE_PASSED: Passed = { from: [], until: -Infinity }
+
 interface Plan {
   readonly advances: readonly Advance[]
   /** When to look again if there is nothing to advance. */
@@ -64,6 +71,8 @@ export class ScheduleDriver {
   readonly #downtime = new Downtime()
   /** When this server last found the cluster full. */
   #fullAt = 0
+  /** Plans begin behind the schedules that this server has passed, until a time of its scheduler. */
+  #passed = NONE_PASSED
 
   constructor(
     private readonly node: CoordinationNode,
@@ -79,7 +88,9 @@ export class ScheduleDriver {
     })
   }
 
-  onChange(): void {
+  /** A schedule that was set may come before those that were passed. */
+  onChange(isSet: boolean): void {
+    if (isSet) this.#passed = NONE_PASSED
     this.#isStale$.next(true)
   }
 
@@ -104,6 +115,7 @@ export class ScheduleDriver {
   }
 
   #onDown(): void {
+    this.#passed = NONE_PASSED
     this.#downtime.begin(this.#clock.now())
   }
 
@@ -120,7 +132,7 @@ export class ScheduleDriver {
       const step$ = isDriving ? this.#propose(advances) : timer(STANDBY_DELAY, scheduler)
       return step$.pipe(tap(() => this.#downtime.end()))
     }
-    return this.#plan([]).pipe(
+    return this.#plan().pipe(
       concatMap(follow),
       repeat(),
       tap({ error: () => this.#onDown() }),
@@ -138,44 +150,50 @@ export class ScheduleDriver {
   }
 
   /** Reads on behind the schedules that this server must pass, so that they block no other. */
-  #plan(from: readonly number[]): Observable<Plan> {
-    return this.#read(from).pipe(
-      concatMap(({ now, isFull, ahead, due, wakeAt, rules }) => {
+  #plan(behind?: Passed): Observable<Plan> {
+    return this.#read(behind).pipe(
+      concatMap(({ now, isFull, passed, ahead, due, wakeAt, rules }) => {
         const advances = ahead.map((schedule) => rewind(schedule, now))
         const deadline = this.node.scheduler.now() + MAX_PLANNING
         let last: DueSchedule | undefined
         for (last of due) {
           // Only the jobs of the other schedules can pile up.
-          if (!isFull || keepsOneJob(last.timing, rules))
+          if (last.mustWait !== true && (!isFull || keepsOneJob(last.timing, rules)))
             advances.push(...this.#advance(last, now, rules))
           if (this.node.scheduler.now() > deadline) break
         }
-        if (advances.length === 0 && last !== undefined)
-          return this.#plan([last.next, last.number + 1])
-        return of({
-          advances,
-          wakeAt: Math.min(wakeAt, from.length > 0 ? now + PASSED_DELAY : NO_NEXT),
-        })
+        const monotonic = this.node.scheduler.now()
+        if (advances.length === 0 && last !== undefined) {
+          const until = passed === NONE_PASSED ? monotonic + PASSED_DELAY : passed.until
+          return this.#plan({ from: [last.next, last.number + 1], until })
+        }
+        this.#passed = this.#isStale$.value || ahead.length > 0 ? NONE_PASSED : passed
+        const retryAt = passed === NONE_PASSED ? NO_NEXT : now + Math.ceil(passed.until - monotonic)
+        return of({ advances, wakeAt: Math.min(wakeAt, retryAt) })
       }),
     )
   }
 
-  #read(from: readonly number[]) {
+  #read(behind?: Passed) {
     const { node } = this
     return timer(0, node.scheduler).pipe(
       concatMap(() => this.#clock.checked()),
       concatMap(() => fullness(node).pipe(first(null, false))),
       concatMap((isFull) => {
-        if (from.length === 0) this.#isStale$.next(false)
+        if (behind === undefined) this.#isStale$.next(false)
+        const passed =
+          behind ?? (node.scheduler.now() < this.#passed.until ? this.#passed : NONE_PASSED)
         const now = Math.floor(this.#clock.now())
         this.#downtime.onLook(now)
         this.#fullAt = isFull ? now : Math.min(now, this.#fullAt)
         return node
-          .query([PART, { type: 'dueSchedules', now, from }], {
+          .query([PART, { type: 'dueSchedules', now, from: passed.from }], {
             consistency: 'stale',
             timeout: Infinity,
           })
-          .pipe(map((found) => ({ ...(found as QueryResult<'dueSchedules'>), now, isFull })))
+          .pipe(
+            map((found) => ({ ...(found as QueryResult<'dueSchedules'>), now, isFull, passed })),
+          )
       }),
     )
   }

@@ -150,7 +150,7 @@ class Server {
 
   #onCommit(command: Command, { clock, changes = [] }: Result): void {
     if (command.type === 'setSchedule' || command.type === 'advanceSchedules')
-      this.#schedules.onChange()
+      this.#schedules.onChange(command.type === 'setSchedule')
     if (clock !== undefined) this.#timekeeper.onClock(clock)
     const origin = 'session' in command && command.session?.origin
     if (origin) this.deaths.onCommandOf(origin)

@@ -7,7 +7,7 @@ import {
   JOB_STATES,
   LOCK_COLUMNS,
   QUEUE_COLUMNS,
-  SCHEDULE_COLUMNS,
+  scheduleColumns,
   SHOWN_STATES,
   storedScheduleColumns,
   type Column,
@@ -167,7 +167,7 @@ async function listAllSchedules(io: Io, flags: ScheduleFlags): Promise<void> {
   ]
   const tables = [
     ...(schedules.length > 0 || stored.length === 0
-      ? [formatTable(SCHEDULE_COLUMNS, schedules)]
+      ? [formatTable(scheduleColumns(schedules), schedules)]
       : []),
     ...(stored.length > 0 ? [formatTable(columns, stored)] : []),
   ]

@@ -119,6 +119,8 @@ export function randomCommand(
         due: at,
         at,
         unlessBusy: true,
+        timing: { missed: id % 2 ? 'once' : 'skip', missedAfter: 100 },
+        skipped: { after: state.tables.schedules.get([name])?.after ?? 0, count: 1 },
         add: { queue: name, job: job() },
       },
       { type: 'set', name, value, ...pick({}, { version: 0 }) },

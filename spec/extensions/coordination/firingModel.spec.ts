@@ -1,18 +1,19 @@
-// A plain model says which firings run. Seeded histories hold a server against it, and SQLite must answer its log alike.
+// A plain model says which firings run. Seeded histories hold a server against it, in memory and on SQLite.
 
 import { combine } from 'rxraft'
 import { coordinate, coordination, sqliteCoordination } from 'rxraft/coordination'
 import { sqlite } from 'rxraft/machine/sqlite'
 import { seeded } from 'rxraft/testing'
-import { timer } from 'rxjs'
-import { expect, onTestFinished } from 'vitest'
+import { merge, timer } from 'rxjs'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import { temporaryPath } from '../../adapters/machine/support.ts'
-import { itSampled } from '../../support/releaseTier.ts'
+import { releaseUnless } from '../../support/releaseTier.ts'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
 import { record } from './world.ts'
 
 const SEEDS = Array.from({ length: Number(process.env['SEEDS'] ?? 12) }, (_, i) => i + 1)
 const EVERY = 10_000
+const CRON = '*/10 * * * * *'
 /** Each has a long run, and later an outage. No two events of the model come within 100 ms. */
 const EPISODE = 130_000
 const END = 3 * EPISODE + 6000
@@ -27,6 +28,7 @@ function historyOf(seed: number) {
   }))
   const plans = (['skip', 'once', 'all'] as const).flatMap((missed) =>
     (['skip', 'wait', 'allow'] as const).map((overlap) => ({
+      way: 'stored',
       options: {
         missed,
         overlap,
@@ -36,7 +38,16 @@ function historyOf(seed: number) {
       longRun: pick(1200, 12_500, 23_500),
     })),
   )
-  return { outages, plans }
+  const asCron = (way: string) => (plan: (typeof plans)[number]) => ({
+    ...plan,
+    way,
+    options: { ...plan.options, delay: 0 },
+  })
+  const repeated = plans.filter(({ options }) => options.overlap === 'allow')
+  return {
+    outages,
+    plans: [...plans, ...plans.map(asCron('run')), ...repeated.map(asCron('repeat'))],
+  }
 }
 
 type History = ReturnType<typeof historyOf>
@@ -63,62 +74,123 @@ function model(plan: Plan, outages: History['outages']) {
   return { plan, runs, dropped }
 }
 
-async function simulate({ outages, plans }: History) {
-  const servers = new VirtualCluster<unknown, unknown, unknown, unknown, unknown>()
-  const { clock, settle } = servers
-  onTestFinished(servers.stop)
-  servers.add('a', { machine: combine(coordination) })
-  const commits = record(servers.watch('a', (node) => node.commits$))
-  const start = () => (servers.start('a'), coordinate(servers.node('a')).queue<number>('q'))
-  let queue = start()
-  const runs = plans.map((): number[] => [])
-  const work = () =>
-    record(
-      queue.work(
-        ({ value, due }) => (
-          runs[value]!.push(+due!),
-          timer(lengthOf(plans[value]!, +due!), clock)
-        ),
-        { concurrency: 99 },
-      ),
-    )
-  let worker = work()
-  for (const [i, { options }] of plans.entries())
-    await settle(queue.setSchedule(String(i), { every: EVERY }, i, options))
-  for (const { kind, from, to } of outages) {
-    clock.runUntil(from)
-    if (kind === 'pause') await settle(queue.pause())
-    else worker.stop()
-    if (kind === 'servers') servers.crash('a')
-    clock.runUntil(to - 500)
-    if (kind === 'servers') queue = start()
-    clock.runUntil(to)
-    if (kind === 'pause') await settle(queue.resume())
-    else worker = work()
-  }
-  clock.runUntil(END)
-  const seen = (await settle(queue.schedules())).map(({ dropped }, i) => ({
-    plan: plans[i],
-    runs: runs[i]!.sort((a, b) => a - b),
-    dropped: dropped ? dropped.missed + dropped.overlapped + dropped.replaced : 0,
-  }))
-  return { seen, log: [...new Map(commits.values.map((it) => [it.index, it])).values()] }
+const MACHINES = {
+  memory: () => combine(coordination),
+  SQLite: (path: string) => sqlite(path, sqliteCoordination),
 }
 
-itSampled(SEEDS, 12)(
-  'the firings of the model run, and all others are counted: seed %i',
-  async (seed) => {
-    const history = historyOf(seed)
-    const { seen, log } = await simulate(history)
-    for (const [i, plan] of history.plans.entries())
-      expect(seen[i], JSON.stringify([plan, history.outages])).toEqual(model(plan, history.outages))
+/** One server, whose virtual time stands still while its machine waits for the disk. */
+function serverOn(store: keyof typeof MACHINES) {
+  const servers = new VirtualCluster<unknown, unknown, unknown, unknown, unknown>()
+  const [path, pending] = [temporaryPath(), [] as Promise<unknown>[]]
+  onTestFinished(servers.stop)
+  const watched = (machine: object) =>
+    new Proxy(machine, {
+      get(target, key) {
+        const member: unknown = Reflect.get(target, key)
+        if (typeof member !== 'function') return member
+        return (...values: unknown[]) => {
+          const result: unknown = member.apply(target, values)
+          if (result instanceof Promise) pending.push(result)
+          return result
+        }
+      },
+    })
+  async function runUntil(time: number) {
+    for (; servers.clock.now() < time; servers.pass(1))
+      while (pending.length > 0) {
+        await Promise.allSettled(pending.splice(0))
+        await new Promise(setImmediate)
+        servers.pass(0)
+      }
+  }
+  return {
+    ...{ clock: servers.clock, runUntil, crash: () => servers.crash('a') },
+    start: () =>
+      coordinate(servers.restart('a', { machine: watched(MACHINES[store](path)) as never })),
+  }
+}
 
-    const database = sqlite(temporaryPath(), sqliteCoordination)
-    await database.open()
-    onTestFinished(async () => database.close())
-    await database.upgrade!(1)
-    const results = await database.apply(log as never)
-    const plain = (it: object) => JSON.stringify(structuredClone('result' in it && it.result))
-    expect(results.map(plain)).toEqual(log.map(plain))
-  },
-)
+async function simulate({ outages, plans }: History, store: keyof typeof MACHINES) {
+  const { clock, runUntil, crash, start } = serverOn(store)
+  let shop = start()
+  const runs = plans.map((): number[] => [])
+  const run = (i: number, due: number) => (
+    runs[i]!.push(due),
+    timer(lengthOf(plans[i]!, due), clock)
+  )
+  const each = <T>(way: string, make: (i: number, options: Plan['options']) => T) =>
+    plans.flatMap((plan, i) => (plan.way === way ? [make(i, plan.options)] : []))
+  // A job of `repeat` does not know its time, but its queue has one id for each firing.
+  const fired = plans.map((): number[] => [])
+  const repeat = () =>
+    each('repeat', (i, { missed, missedAfter }) =>
+      shop
+        .queue(`${i}`)
+        .repeat('x', CRON, 0, { missed, missedAfter })
+        .subscribe(({ due }) => fired[i]!.push(+due)),
+    )
+  const work = () =>
+    record(
+      merge(
+        shop.queue<number>('q').work(({ value, due }) => run(value, +due!), { concurrency: 99 }),
+        ...each('repeat', (i) =>
+          shop.queue(`${i}`).work(({ id }) => run(i, fired[i]![id - 1]!), { concurrency: 99 }),
+        ),
+        ...each('run', (i, { missed, missedAfter, overlap }) =>
+          shop
+            .schedule(`${i}`, CRON, { missed, missedAfter })
+            .run(({ due }) => run(i, +due), { overlap }),
+        ),
+      ),
+    )
+  const queues = ['q', ...each('repeat', String), ...each('run', (i) => `${i}:firings`)]
+  let worker = work()
+  repeat()
+  each(
+    'stored',
+    (i, options) => void shop.queue('q').setSchedule(`${i}`, { every: EVERY }, i, options),
+  )
+  for (const { kind, from, to } of outages) {
+    await runUntil(from)
+    if (kind === 'pause') for (const name of queues) void shop.queue(name).pause()
+    else worker.stop()
+    if (kind === 'servers') crash()
+    await runUntil(to - 500)
+    if (kind === 'servers') shop = start()
+    await runUntil(to)
+    if (kind === 'servers') repeat()
+    if (kind === 'pause') for (const name of queues) void shop.queue(name).resume()
+    else worker = work()
+  }
+  await runUntil(END)
+  const [stored, { schedules }] = await Promise.all([
+    shop.queue('q').schedules(),
+    shop.overview(),
+    runUntil(END + 50),
+  ])
+  return plans.map((plan, i) => {
+    const { dropped } = [...stored, ...schedules].find(({ name }) => parseInt(name) === i)!
+    return {
+      plan,
+      runs: runs[i]!.sort((a, b) => a - b),
+      dropped: dropped ? dropped.missed + dropped.overlapped + dropped.replaced : 0,
+    }
+  })
+}
+
+describe.each(['memory', 'SQLite'] as const)('with the state in %s', (store) => {
+  for (const seed of SEEDS)
+    it(
+      `the firings of the model run, and all others are counted: seed ${seed}`,
+      releaseUnless(seed === 1 && store === 'memory'),
+      async () => {
+        const history = historyOf(seed)
+        const seen = await simulate(history, store)
+        for (const [i, plan] of history.plans.entries())
+          expect(seen[i], JSON.stringify([plan, history.outages])).toEqual(
+            model(plan, history.outages),
+          )
+      },
+    )
+})

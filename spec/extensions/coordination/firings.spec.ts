@@ -1,6 +1,6 @@
 import { latency } from 'rxraft/transport/memory'
 import { combine } from 'rxraft'
-import { coordinate, coordination } from 'rxraft/coordination'
+import { coordinate, coordination, type StoredScheduleOptions } from 'rxraft/coordination'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
 import { createWorld, record } from './world.ts'
@@ -103,6 +103,104 @@ describe('a firing', () => {
     )
     pass(5000)
     expect(values.map(({ result }) => result)).toEqual(['begun 1', 'begun 3'])
+  })
+})
+
+describe('a cron job', () => {
+  const EACH_5_S = '*/5 * * * * *'
+
+  it.each([
+    ['skip', [5, 25], 3],
+    ['once', [5, 20, 25], 2],
+    ['all', [5, 10, 15, 20, 25], undefined],
+  ] as const)(
+    'follows missed: %s while its process outlives the cluster',
+    async (missed, seconds, count) => {
+      const { b, isolate, heal, scheduler, settle } = createWorld()
+      const { values } = record(
+        b.schedule('x', EACH_5_S, { missed, missedAfter: 1000 }).run(({ due }) => +due / 1000),
+      )
+      scheduler.runUntil(6000)
+      isolate('a', 'b')
+      scheduler.runUntil(22_000)
+      heal()
+      scheduler.runUntil(26_000)
+      expect(values.map(({ result }) => result)).toEqual(seconds)
+      expect((await settle(b.queue('x:firings').counts())).dropped?.missed).toBe(count)
+    },
+  )
+
+  it('misses nothing because the cluster is slow to answer', () => {
+    const { scheduler, servers, pass } = createWorld()
+    const node = servers.node('b')
+    const submit: typeof node.submit = (...call) =>
+      scheduler.schedule(() => void node.submit(...call), 1500) as never
+    const { values } = record(coordinate({ ...node, submit }).schedule('x', '* * * * * *', STRICT))
+    pass(15_000)
+    const seconds = values.map(({ due }) => +due / 1000)
+    expect(seconds.slice(0, 5)).toEqual([0, 1, 2, 3, 4].map((i) => seconds[0]! + i))
+  })
+
+  it('of a repeat that has ended runs its last firing, however late', () => {
+    const { a, pass } = createWorld()
+    const repeating = record(a.queue('q').repeat('x', '* * * * * *', 1, { missedAfter: 100 }))
+    pass(3000)
+    repeating.stop()
+    pass(3000)
+    const { values } = record(a.queue('q').work(({ id }) => id))
+    pass(100)
+    expect(values.map(({ result }) => result)).toEqual([3])
+  })
+})
+
+describe('in a heap with room for ten waiting jobs', () => {
+  async function setUp(options: StoredScheduleOptions) {
+    const world = createWorld()
+    const { a, servers, settle } = world
+    const heap = { server: 'a', bytes: 16 * 16_500, members: ['a'] }
+    await settle(servers.node('a').apply(['coordination', { type: 'upgrade', rules: 5, heap }]))
+    const queue = a.queue<number, number>('q')
+    await settle(queue.setSchedule('x', { every: 200 }, 1, options))
+    return { ...world, queue }
+  }
+
+  it.each([0, 500])(
+    "missed: 'all' with a delay of %i ms waits for room, loses no firing, and holds up no other schedule",
+    async (delay) => {
+      const { a, queue, settle, pass, now } = await setUp({ missed: 'all', delay })
+      await settle(a.queue('other').setSchedule('y', { every: 1000 }, 1, { missed: 'all' }))
+      const other = record(a.queue('other').work(({ due }) => now() - +due! < 50))
+      pass(6000)
+      expect((await settle(queue.counts())).waiting).toBeLessThan(15)
+      expect(other.values.map(({ result }) => result)).toEqual(Array(6).fill(true))
+      const { values } = record(queue.work(({ due }) => +due!))
+      pass(11_000)
+      expect(values.length).toBeGreaterThan(80)
+      expect(values.map(({ result }) => result)).toEqual(values.map((_, i) => 600 + 200 * i))
+    },
+  )
+
+  it.each(['wait', 'allow'] as const)(
+    'a firing with overlap: %s replaces the end of the pile behind a slow worker',
+    async (overlap) => {
+      const { queue, settle, pass, endless } = await setUp({ overlap })
+      record(queue.work(endless().work))
+      pass(6050)
+      expect(await settle(queue.counts())).toMatchObject({
+        running: 1,
+        waiting: 11,
+        dropped: { replaced: 18 },
+      })
+      expect((await settle(queue.jobs('waiting'))).at(-1)!.due).toBe(6400)
+    },
+  )
+
+  it('the jobs of add cost a schedule no firing', async () => {
+    const { queue, settle, pass, endless } = await setUp({ overlap: 'wait' })
+    record(queue.work(endless().work))
+    await settle(queue.addAll(namesOf(50).map(() => ({ value: 1 }))))
+    pass(1500)
+    expect((await settle(queue.counts())).dropped).toBeUndefined()
   })
 })
 

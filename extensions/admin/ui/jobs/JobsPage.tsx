@@ -7,7 +7,7 @@ import {
   LOCK_COLUMNS,
   PACE_COLUMNS,
   QUEUE_COLUMNS,
-  SCHEDULE_COLUMNS,
+  scheduleColumns,
   type Column,
   type QueueRow,
 } from '../../coordination/columns.ts'
@@ -76,7 +76,7 @@ export function JobsPage(props: PageProps) {
         <>
           <h1>{headlineOf(value)}</h1>
           {section('queues', queueColumns, queues, queueRow)}
-          {section('schedules', SCHEDULE_COLUMNS, value.schedules)}
+          {section('schedules', scheduleColumns(value.schedules), value.schedules)}
           {section('locks', LOCK_COLUMNS, value.locks)}
         </>
       )}
