@@ -1,11 +1,15 @@
-import { Subject, takeUntil } from 'rxjs'
-import { combine, raft, type DurableMachine } from 'rxraft'
+import fc from 'fast-check'
+import { filter, lastValueFrom, Subject, takeUntil } from 'rxjs'
+import { combine, msgpack, raft, type DurableMachine } from 'rxraft'
 import { coordinate, coordination } from 'rxraft/coordination'
 import { sqlite, type SqliteOptions } from 'rxraft/machine/sqlite'
 import { memory } from 'rxraft/storage/memory'
 import { machineLaws } from 'rxraft/testing'
+import { network } from 'rxraft/transport/memory'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { collect } from '../../node/streams/support.ts'
+import { releaseUnless } from '../../support/releaseTier.ts'
+import { steadyTime } from '../../support/steadyScheduler.ts'
 import { drivers, temporaryPath } from './support.ts'
 
 type Result = { rows: unknown[]; run: number }
@@ -23,6 +27,8 @@ const UNTRACKED = [
   "(select date('now') > '2000')",
   '(select random() * 0)',
 ]
+
+const patience = { interval: 2, timeout: 20_000 }
 
 async function start(machine: Counted, more: object, storage = memory()) {
   const node = raft({ id: 'a', machine, storage, strict: false, log: false, ...more })
@@ -44,7 +50,6 @@ async function expectRuns(
     const sql = `select * from ${source}`
     return { source, sql, seen: collect(node.liveQuery(sql).pipe(takeUntil(end$))) as Result[] }
   })
-  const patience = { interval: 2, timeout: 20_000 }
   const withRuns = (count: number) =>
     views.filter(({ seen }) => seen.length >= count).map(({ source }) => source)
   await expect.poll(() => withRuns(1), patience).toEqual(sources)
@@ -62,14 +67,15 @@ async function inThread(): Promise<Counted> {
   return built.sqlite<string, unknown, string, Result>(temporaryPath(), MODULE)
 }
 
-it.each([...drivers, 'a worker thread' as const])(
+const KINDS = [...drivers, 'a worker thread' as const]
+
+const create = async (driver: (typeof KINDS)[number]): Promise<Counted> =>
+  driver === 'a worker thread' ? inThread() : sqlite(temporaryPath(), { ...options, driver })
+
+it.each(KINDS)(
   'with pureQueries and %s, a command reruns the queries of the tables that it reaches',
   async (driver) => {
-    const machine =
-      driver === 'a worker thread'
-        ? await inThread()
-        : sqlite(temporaryPath(), { ...options, driver })
-    const node = await start(machine, { pureQueries: true })
+    const node = await start(await create(driver), { pureQueries: true })
     for (const [sql, reached] of Object.entries({
       'insert into "OTHER" values (1)': ['other'],
       "insert into users (name) values ('ada')": ['users', 'todos', 'titles', 'history'],
@@ -115,6 +121,75 @@ it('a migration reruns every query', async () => {
   const migrations = [...options.migrations!, 'insert into other values (1)']
   const node = await start(sqlite(path, { ...options, migrations }), { pureQueries: true }, storage)
   await expectRuns(node, TRACKED, () => node.promises.upgrade(), TRACKED)
+})
+
+/** `a` leads. `c` can be cut off, and applies a wrong command in place of any with the word "right". */
+async function threeServers(kind: (typeof KINDS)[number]) {
+  const link = { isCut: false }
+  const net = network({ link: (_, to) => filter(() => !link.isCut || to !== 'c') })
+  const codec = msgpack<string>()
+  const decode = (bytes: Uint8Array) => codec.decode(bytes).replace('right', 'wrong')
+  const startOne = async (id: string) =>
+    start(await create(id === 'c' ? kind : kind === 'a worker thread' ? drivers[0]! : kind), {
+      ...{ id, members: [...'abc'], transport: net.join(id), pureQueries: true, ...steadyTime },
+      ...{ heartbeat: 20, snapshotTailBytes: 0, codec: id === 'c' ? { ...codec, decode } : codec },
+      electionTimeout: id === 'a' ? [400, 500] : [60_000, 70_000],
+    })
+  const [a, , c] = await Promise.all([startOne('a'), startOne('b'), startOne('c')])
+  return { a, c, link }
+}
+
+const writes = fc.constantFrom(
+  "insert into users (name) values ('ada')",
+  "insert into todos select id, 'write' from users",
+  'delete from users where id = (select min(id) from users)',
+  'insert into other select count(*) from history',
+  'update other set n = n + 1',
+)
+
+describe.each(KINDS)('with pureQueries and %s', (kind) => {
+  it(
+    'views equal a fresh read through a restore and a repair, and sleep again afterwards',
+    releaseUnless(kind === KINDS[0]),
+    async () => {
+      const { a, c, link } = await threeServers(kind)
+      const restores = collect(c.restored$)
+      const queries = TRACKED.map((table) => `select * from ${table}`)
+      const views = queries.map((sql) => collect(c.liveQuery(sql), ({ rows }) => rows))
+      const expectFresh = async () => {
+        const fresh = await Promise.all(queries.map(async (sql) => (await a.read(sql)).rows))
+        await expect.poll(() => views.map((seen) => seen.at(-1)), patience).toEqual(fresh)
+      }
+      const play = async (phase: number) => {
+        const seed = 10 * Number(process.env.SEED ?? 1) + phase
+        for (const sql of fc.sample(writes, { seed, numRuns: 8 })) {
+          await a.apply(sql)
+          if (!link.isCut) await expectFresh()
+        }
+      }
+      const addOther = () => a.apply('insert into other values (1)')
+      const expectRestore = async (count: number) => {
+        await expect.poll(() => restores, patience).toHaveLength(count)
+        await expectFresh()
+        await expectRuns(c, TRACKED, addOther, ['titles', 'other'])
+        await play(1 + count)
+      }
+
+      await play(0)
+      link.isCut = true
+      await play(1)
+      // The same text of a query reads another table after the restore.
+      await a.apply('drop view titles; create view titles as select n from other')
+      await addOther()
+      await lastValueFrom(a.snapshot())
+      link.isCut = false
+      await expectRestore(1)
+
+      await a.apply("insert into history values ('right')")
+      await lastValueFrom(c.repair({ from: 'a' }))
+      await expectRestore(2)
+    },
+  )
 })
 
 describe('a query that reads an outside variable', () => {
