@@ -33,7 +33,7 @@ export async function serveRxraft(server: HttpServer, settings: Settings): Promi
   if (!settings.replica) node.connect()
   await node.ready()
   const allow = { query: () => true }
-  serveWebSockets(node, { cluster: 'bench', server, allow, maxClients: 20_000 }).subscribe()
+  serveWebSockets(node, { cluster: 'bench', server, allow }).subscribe()
   return (write) => node.apply({ type: 'write', ...write })
 }
 
