@@ -1,16 +1,16 @@
 import {
   catchError,
   defer,
+  first,
   ignoreElements,
+  Observable,
   repeat,
   share,
   switchMap,
   take,
-  takeUntil,
   throwError,
   timer,
   type MonoTypeOperatorFunction,
-  type Observable,
   type SchedulerLike,
 } from 'rxjs'
 import { boundaryOf } from '../../../lib/boundary/boundary.ts'
@@ -35,15 +35,19 @@ export function liveAnswers<C, R, Q, A>(
     switchMap(() => confirmed$),
     repeat(),
     ignoreElements(),
-    hideFailureOf(node),
     share(),
   )
+  const hideFailure = hideFailureOf<A>(node)
+  // One subscriber takes all three sources, because `switchMap` and `takeUntil` would keep four more for each live query.
   return (query) =>
-    confirmed$.pipe(
-      switchMap(() => innerOf(node, 'liveQuery')(query, FOR_CLIENT as never)),
-      hideFailureOf(node),
-      takeUntil(behind$),
-    )
+    new Observable<A>((subscriber) => {
+      const answers$ = defer(() => innerOf(node, 'liveQuery')(query, FOR_CLIENT as never))
+      behind$.subscribe(subscriber)
+      return confirmed$.pipe(first()).subscribe({
+        next: () => answers$.subscribe(subscriber),
+        error: (error: unknown) => subscriber.error(error),
+      })
+    }).pipe(hideFailure)
 }
 
 /** The latest answer to a live query that this server has answered before. It needs no quorum, which may have stopped. */

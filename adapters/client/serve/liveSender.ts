@@ -1,5 +1,6 @@
-import { startWith, Subject, Subscription, switchMap, tap, type Observable } from 'rxjs'
+import { defer, Subscription, type Observable } from 'rxjs'
 import { Stopped } from '../../../lib/protocol/errors.ts'
+import { sharedBytes } from '../../../lib/results/sharedBytes.ts'
 import { noMemory } from '../../../lib/support/clientMemory.ts'
 import type { CheckedQuery } from './checkedQuery.ts'
 import type { Refusal } from './checks.ts'
@@ -14,8 +15,7 @@ type AnswersTo = (query: unknown) => Observable<unknown>
  * its page is, so the client has to ask for the next one.
  */
 export class LiveSender {
-  readonly #subscription = new Subscription()
-  readonly #changed$ = new Subject<void>()
+  #answers = new Subscription()
   /** The latest answer, until its check begins. */
   #latest: HeldAnswer | undefined
   /** The answer that has passed its check, until there is room for it. */
@@ -29,24 +29,7 @@ export class LiveSender {
     private readonly query: CheckedQuery,
     private readonly target: StreamTarget,
   ) {
-    const next = (answer: unknown): void => {
-      this.#latest?.release()
-      const held = (this.#latest = new HeldAnswer(answer))
-      this.pump()
-      if (!held.keep('streams')) this.#fail(noMemory())
-    }
-    const complete = (): void => {
-      this.#isComplete = true
-      this.onMore()
-    }
-    const answers$ = this.#changed$.pipe(
-      startWith(undefined),
-      tap(() => (this.#isComplete = false)),
-      switchMap(() => this.answersTo(query.value()).pipe(tap({ complete }))),
-    )
-    this.#subscription.add(
-      answers$.subscribe({ next, error: (error: unknown) => this.#fail(error) }),
-    )
+    this.#follow()
   }
 
   /** The client has handled the last answer. */
@@ -59,12 +42,12 @@ export class LiveSender {
   finish(lastAnswerTo: AnswersTo): void {
     if (this.#phase === 'first') return this.#fail(new Stopped('none'))
     this.answersTo = lastAnswerTo
-    this.#changed$.next()
+    this.#follow()
   }
 
   /** Call it when the client may have room again. */
   pump(): void {
-    if (this.#subscription.closed) return
+    if (this.#answers.closed) return
     if (this.#allowed !== undefined) return this.#send(this.#allowed)
     const [held, phase] = [this.#latest, this.#phase]
     if (phase === 'sending' || phase === 'sent') return
@@ -79,13 +62,41 @@ export class LiveSender {
   }
 
   unsubscribe(): void {
-    this.#subscription.unsubscribe()
+    this.#answers.unsubscribe()
     this.#latest?.release()
     this.#allowed?.release()
   }
 
+  /** Switches to the answers of the present query. Operators would take kilobytes for each live query. */
+  #follow(): void {
+    if (this.#answers.closed) return
+    this.#answers.unsubscribe()
+    const own = (this.#answers = new Subscription())
+    this.#isComplete = false
+    // An answer that comes at once can cause the next switch.
+    own.add(
+      defer(() => this.answersTo(this.query.value())).subscribe({
+        next: (answer) => own.closed || this.#onAnswer(answer),
+        error: (error: unknown) => own.closed || this.#fail(error),
+        complete: () => own.closed || this.#onComplete(),
+      }),
+    )
+  }
+
+  #onAnswer(answer: unknown): void {
+    this.#latest?.release()
+    const held = (this.#latest = new HeldAnswer(answer))
+    this.pump()
+    if (!held.keep('streams')) this.#fail(noMemory())
+  }
+
+  #onComplete(): void {
+    this.#isComplete = true
+    this.onMore()
+  }
+
   #onDecided(held: HeldAnswer, refusal: Refusal): void {
-    const isWanted = refusal === undefined && !this.#subscription.closed
+    const isWanted = refusal === undefined && !this.#answers.closed
     if (isWanted && !this.query.hasChanged()) return this.#allow(held)
     held.release()
     if (!isWanted) return this.#fail(refusal)
@@ -93,7 +104,7 @@ export class LiveSender {
     this.#latest?.release()
     this.#latest = undefined
     this.#phase = 'first'
-    this.#changed$.next()
+    this.#follow()
   }
 
   #allow(held: HeldAnswer): void {
@@ -108,7 +119,8 @@ export class LiveSender {
     this.#allowed = undefined
     this.#phase = 'sent'
     try {
-      responses.event(id, 0, encodeAnswer(responses.codec, answer), true)
+      const bytes = sharedBytes(answer, () => encodeAnswer(responses.codec, answer))
+      responses.event(id, 0, bytes, true)
     } catch (error) {
       this.#fail(error)
     }
@@ -116,7 +128,7 @@ export class LiveSender {
   }
 
   #fail(error: unknown): void {
-    if (this.#subscription.closed) return
+    if (this.#answers.closed) return
     this.unsubscribe()
     this.target.fail(error)
   }

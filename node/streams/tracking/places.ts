@@ -2,7 +2,7 @@ import { isTable, type MarkedTable } from '../../../lib/protocol/support/tableMa
 import { isExactly, isPlainObject } from '../../../lib/protocol/support/values.ts'
 import { pairOf } from '../../../lib/table/indexes.ts'
 import { fieldsOf } from '../../../lib/table/indexNames.ts'
-import type { TreeKey } from '../../../lib/table/keys.ts'
+import { compareKeys, type TreeKey } from '../../../lib/table/keys.ts'
 import { currentTrees } from '../../../lib/table/tree.ts'
 import { Intervals } from './intervals.ts'
 
@@ -117,9 +117,12 @@ export class Place<R> implements Watch<R> {
     for (const [index, ranges] of this.#ranges) {
       const fields = index === undefined ? undefined : fieldsOf(index)
       for (const { key, before, after } of changes) {
-        const points =
-          fields === undefined ? [key] : [before, after].map((row) => pairOf(fields, key, row))
-        for (const point of points) if (point !== undefined) ranges.collect(point, woken)
+        const from = fields === undefined ? key : pairOf(fields, key, before)
+        const to = fields && pairOf(fields, key, after)
+        if (from !== undefined) ranges.collect(from, woken)
+        // Most changes leave a row at its place in an index.
+        if (to !== undefined && (from === undefined || compareKeys(from, to) !== 0))
+          ranges.collect(to, woken)
       }
     }
     return true

@@ -2,6 +2,7 @@ import { noop, type Subscriber } from 'rxjs'
 import { Stopped } from '../../../lib/protocol/errors.ts'
 import type { Index, Millis } from '../../../lib/protocol/types.ts'
 import { withItems } from '../../../lib/results/iterators.ts'
+import { renewResult } from '../../../lib/results/sharedBytes.ts'
 import { isWrittenAfter, type Tracked } from '../../../lib/results/tracked.ts'
 import { inOwnContext } from '../../../lib/support/asyncContext.ts'
 import { Holding, noMemory } from '../../../lib/support/clientMemory.ts'
@@ -81,16 +82,19 @@ export class QueryReader extends Reader {
       content: undefined,
     }
     this.#add(recipient)
-    if (this.#recipients.size === 1) return queries.queue.add(this)
+    if (this.#recipients.size === 1) return queries.queue.add(this, queries.isCounted)
     // The last result may be out of date, or from a server that differs by now, so a newcomer reads once by itself.
     const own = new QueryReader(queries, this.key, this.query)
     own.#content = this.#content
     own.#add(recipient)
-    queries.queue.add(own)
+    queries.queue.add(own, queries.isCounted)
   }
 
   run({ index }: View): void {
-    const { queue } = this.queries
+    const { queue, isCounted } = this.queries
+    // The shared reader may have served a client while it waited for its turn.
+    if (isCounted && !this.#isShared && [...this.#recipients].every((it) => it.content))
+      return this.#close()
     const start = queue.source.settings.scheduler.now()
     const run = { number: ++this.queries.runs, index, era: queue.era, start }
     this.#ask(
@@ -195,6 +199,9 @@ export class QueryReader extends Reader {
   #deliveryOf(run: number, view: ResultView): () => boolean {
     const { source } = this.queries.queue
     const [waiting, content] = [this.#recipients.values(), this.#content]
+    // A listener only encodes a result, so its clients need no iterators of their own.
+    const common = this.queries.isCounted ? ownResult(view) : undefined
+    renewResult(common ?? view.state, common !== undefined && this.#recipients.size > 1)
     return () => {
       if (isRepairedAfter(source, view.index)) return false
       for (const recipient of waiting) {
@@ -202,7 +209,7 @@ export class QueryReader extends Reader {
         recipient.run = run
         if (!takes(recipient, view, content)) continue
         const start = source.settings.scheduler.now()
-        inOwnContext(() => recipient.subscriber.next(ownResult(view)))
+        inOwnContext(() => recipient.subscriber.next(common ?? ownResult(view)))
         this.#restAfter(start)
         return true
       }

@@ -56,6 +56,8 @@ export class ViewQueue {
   /** While views catch up for their end, nothing pauses or rests. */
   #catchUps = 0
   #pause: Subscription | undefined
+  /** Begins a slice for the readers that were added in this turn. */
+  #start: Subscription | undefined
   #sliceEnd: Millis = 0
   #workedAt: Millis = -Infinity
 
@@ -89,13 +91,15 @@ export class ViewQueue {
     return !life$.subscribe(subscriber).closed
   }
 
-  /** The first run waits for no other reader. */
-  add(reader: Reader): void {
+  /** The application gets a first result at once, if its machine has one. The reader of a client, which `mayWait`, takes its turn. */
+  add(reader: Reader, mayWait = false): void {
     reader.rank = this.#rank++
     this.#readers.add(reader)
     const view = this.refresh()
-    if (view === undefined) this.#due.add(reader)
-    else this.source.core.inContext(() => this.#run(reader, view), undefined)
+    if (view !== undefined && !mayWait && this.#running.size < MAX_RUNNING)
+      return this.source.core.inContext(() => this.#run(reader, view), undefined)
+    this.#due.add(reader)
+    if (view !== undefined) this.#start ??= this.#later(0, () => (this.#start = undefined))
   }
 
   delete(reader: Reader): void {
@@ -242,6 +246,8 @@ export class ViewQueue {
 
   #reset(): void {
     this.#resume()
+    this.#start?.unsubscribe()
+    this.#start = undefined
     this.#deliveries.clear()
     this.#sleepers = new Sleepers()
     this.#view = this.#nextView = undefined

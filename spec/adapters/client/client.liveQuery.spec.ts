@@ -1,4 +1,4 @@
-import { filter, firstValueFrom, Subject, tap, type Observable } from 'rxjs'
+import { filter, firstValueFrom, map, Subject, tap, type Observable } from 'rxjs'
 import { expect, it, onTestFinished } from 'vitest'
 import { memory } from '../../../adapters/storage/memory.ts'
 import { network } from '../../../adapters/transport/memory.ts'
@@ -145,6 +145,33 @@ it('a slow client gets nothing until it asks for more, and then only the latest 
   caller.send('more', undefined, { id })
   await eventually(() => answers().length > 1)
   expect(answers()).toEqual([0, 50])
+})
+
+it.each<[string, (row: object, list: object[]) => unknown]>([
+  ['a new list', (row) => [row]],
+  ['an iterator', (row) => [row].values()],
+  ['a list that changes in place', (row, list) => Object.assign(list, [row])],
+])('the server encodes %s once for all clients of a live query', async (_, resultOf) => {
+  let reads = 0
+  const list: object[] = []
+  const rowOf = (count: number) => ({
+    get count() {
+      return (reads++, count)
+    },
+  })
+  const machine = { ...counter, query: (count: number) => resultOf(rowOf(count), list) as never }
+  const client = (await TestCluster.open('a', {}, { machine, strict: false })).client()
+  const text$ = client.liveQuery('count').pipe(map((rows) => JSON.stringify(rows)))
+  const views = Array.from({ length: 50 }, () => record(text$))
+  const allShow = (count: number) =>
+    Promise.all(views.map((it) => it.shows(`[{"count":${count}}]`)))
+  await allShow(0)
+  for (const count of [1, 2]) {
+    reads = 0
+    await client.apply(1)
+    await allShow(count)
+    expect(reads).toBeLessThan(views.length)
+  }
 })
 
 it('a live query that has ended frees its place on the server', async () => {

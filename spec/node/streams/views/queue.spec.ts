@@ -1,7 +1,8 @@
 import { map, merge, noop, type Observable } from 'rxjs'
 import { combine, raft, type Machine } from 'rxraft'
 import { coordination, enqueue } from 'rxraft/coordination'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
+import { liveAnswers } from '../../../../adapters/client/serve/liveAnswers.ts'
 import { released } from '../../../../tools/rig/released.ts'
 import { VirtualCluster } from '../../../support/virtualCluster.ts'
 import { Servers } from '../../machines/durable/support.ts'
@@ -48,6 +49,30 @@ describe.each<[string, (node: Node, i: number) => Observable<number>, number]>([
   })
 })
 
+it.each<[string, (i: number) => number, number]>([
+  ['different queries', (i) => i, 150],
+  ['one query', () => 0, 1],
+])('150 clients that return with %s get their first results in slices', (_, queryOf, runs) => {
+  const query = vi.fn(sum.query)
+  const { node, clock, pass, write, spend } = lone({ ...sum, query }, { strict: false })
+  const answersTo = liveAnswers(node, clock)
+  let count = 0
+  let between: unknown
+  const look = () => void (between = { count, own: [...collect(node.liveQuery(0))] })
+  const seen = upTo(150).map((i) =>
+    collect(answersTo(queryOf(i)), (total) => {
+      if (count++ === 0) clock.schedule(look)
+      return (spend(1), total)
+    }),
+  )
+  pass(20)
+  expect(query).toHaveBeenCalledTimes(runs + 1)
+  // A view of the application waits for none of them.
+  expect(between).toEqual({ count: 4, own: [0] })
+  write(1)
+  expect(seen).toEqual(seen.map(() => [0, 1]))
+})
+
 it('a slow database gets 64 queries at a time', async () => {
   const world = new Servers()
   const answers: (() => void)[] = []
@@ -60,12 +85,17 @@ it('a slow database gets 64 queries at a time', async () => {
   )
   await server.append('x')
   const seen = upTo(100).map((i) => collect(server.node.liveQuery(String(i))))
-  await answerAll()
-  await server.append('y')
-  for (const count of [64, 36]) {
-    expect(answers).toHaveLength(count)
-    await answerAll()
+  const expectTwoRounds = async () => {
+    for (const count of [64, 36]) {
+      expect(answers).toHaveLength(count)
+      await answerAll()
+    }
   }
+  await expectTwoRounds()
+  // The queries of the second round were slow, so they rest.
+  await world.advance(2_000, 500)
+  await server.append('y')
+  await expectTwoRounds()
   expect(seen).toEqual(seen.map(() => ['x', 'xy']))
 })
 

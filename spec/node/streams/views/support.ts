@@ -27,5 +27,5 @@ export function lone<S, C, R, Q, A>(
     pass(20)
   }
   const logged = (code: string) => notices.filter((it) => it.code === code).map((it) => it.message)
-  return { node, clock, write, logged, spend: (ms: number): void => void (spent += ms) }
+  return { node, clock, pass, write, logged, spend: (ms: number): void => void (spent += ms) }
 }
