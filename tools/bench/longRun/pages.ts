@@ -25,7 +25,7 @@ async function visit(url: string, first: number, pause: number, ledger: Ledger):
   const client = connect({ servers: [url], cluster: CLUSTER, machine, WebSocket })
   client
     .liveQuery({ type: 'mine', user: userOf(first) })
-    .subscribe({ error: (error) => ledger.onViewError(error) })
+    .subscribe({ error: (error: unknown) => ledger.onViewError(error) })
   for (let write = first; write < first + WRITES_PER_PAGE; write++) {
     const saved = client.apply({ type: 'save', write, text: TEXT })
     await Promise.all([ledger.onWrite(write, saved), sleep(2 * pause * Math.random())])
