@@ -64,6 +64,21 @@ jobs:
       - if: matrix.shard == 1
         run: npm run sim -- --protocol --seeds 100 && npm run sim -- --seeds 10
 
+  drivers:
+    name: the three SQLite drivers
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+          cache: npm
+      - run: npm install
+      - run: npm run test:drivers
+
   release:
     name: every tier
     runs-on: ubuntu-latest

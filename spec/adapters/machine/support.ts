@@ -11,23 +11,11 @@ import {
   type SqlValue,
 } from 'rxraft/machine/sqlite'
 import { onTestFinished } from 'vitest'
-import { DRIVER_NAMES, loadDriver } from '../../../adapters/machine/sqlite/drivers.ts'
+import { loadDriver } from '../../../adapters/machine/sqlite/drivers.ts'
 import { claim, Writer } from '../../../adapters/machine/sqlite/writer.ts'
 import { removeDirectory } from '../../support/removeDirectory.ts'
 
-function isPresent(name: DriverName): boolean {
-  try {
-    loadDriver(name)
-    return true
-  } catch {
-    return false
-  }
-}
-
-/** The drivers that `SQLITE_DRIVERS` lists, or else libsql and the others that are present. */
-export const drivers =
-  (process.env.SQLITE_DRIVERS?.split(',') as DriverName[] | undefined) ??
-  DRIVER_NAMES.filter((name) => name === 'libsql' || isPresent(name))
+export { drivers } from '../../../tools/rig/sqliteDrivers.ts'
 
 export function temporaryPath(): string {
   const directory = mkdtempSync(join(tmpdir(), 'rxraft-sqlite-'))
