@@ -185,7 +185,8 @@ export class Writer<C, R> {
     if (isUndone) {
       this.#sql.undo.run([])
       this.#changes.undone()
-    }
+      guard.dropWrites()
+    } else guard.flushWrites()
     if (guard.schemaWrites !== schemaWrites) guard.clearCache()
     this.#sql.release.run([])
     return { list, isUndone }
@@ -328,6 +329,7 @@ export class Writer<C, R> {
   rollback(): void {
     if (this.connection.isInTransaction()) this.connection.exec('rollback')
     this.#guard.failure = undefined
+    this.#guard.dropWrites()
     this.#guard.clearCache()
     this.#changes.suspend()
     this.#deferredKeys.forgetSchema()

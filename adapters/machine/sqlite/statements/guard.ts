@@ -1,6 +1,7 @@
 import { allows } from '../../../../lib/protocol/levels.ts'
 import { isInstance } from '../../../../lib/protocol/support/values.ts'
 import type { SharedByParts } from '../../../../lib/results/tracked.ts'
+import type { Buffering } from '../../../../lib/types/writeBuffer.ts'
 import type { Undoable } from '../../../../node/combine/types.ts'
 import { adviceFor } from '../oldRules/advice.ts'
 import { programCalls, type SqlClock } from './clock.ts'
@@ -8,6 +9,7 @@ import { resultCodeOf, type Connection, type Statement } from '../drivers.ts'
 import { ConstraintViolated, messageOf, SqlError } from '../errors.ts'
 import { isCorruption, isRepeatable } from '../faults.ts'
 import { unknownFunctions } from './functions.ts'
+import { HeldWrites } from './heldWrites.ts'
 import { parse, refuse, split, type Parsed } from './parse.ts'
 import { schemaOf, type SchemaObject } from '../libsql/reach.ts'
 import { rehearsalOf, type Rehearsal } from '../libsql/rehearsal.ts'
@@ -152,7 +154,13 @@ export class Guard {
     this.#schema = undefined
   }
 
-  readonly #db: Database & Undoable & SharedByParts = {
+  readonly #db: Database & Undoable & SharedByParts & Buffering<Database> = {
+    withBuffer: (table, work) => {
+      this.#checkUsable()
+      return this.purpose === 'command' && this.writing!.clock.hasStamp
+        ? this.#held.use(table, work)
+        : work()
+    },
     usePart: (name) => void this.#usage?.parts.add(name),
     onUndo: (forget) => void this.#undone.push(forget),
     run: (sql, ...parameters) => {
@@ -174,6 +182,18 @@ export class Guard {
     },
   }
 
+  readonly #held = new HeldWrites(this.#db, this)
+
+  /** Call it after the last command of a batch. */
+  flushWrites(): void {
+    this.lend(() => this.#held.flush(), undefined, undefined)
+  }
+
+  /** Call it after each rollback. */
+  dropWrites(): void {
+    this.#held.drop()
+  }
+
   #all<T>(sql: string, parameters: SqlParameters): T[] {
     const prepared = this.#prepare(sql)
     const rows = this.#execute(prepared, parameters)
@@ -184,11 +204,13 @@ export class Guard {
   #transaction<T>(work: () => T): T {
     const { schemaWrites } = this
     const kept = this.#undone.length
+    this.#held.flush()
     this.#control('savepoint nested')
     try {
       return this.#synchronous(work())
     } catch (error) {
       this.#control('rollback to nested')
+      this.#held.drop()
       this.writing?.afterUndo()
       for (const forget of this.#undone.splice(kept)) forget()
       if (this.schemaWrites !== schemaWrites) this.clearCache()
@@ -269,6 +291,7 @@ export class Guard {
         sql,
       )
     const values = bind(prepared, parameters, remedy)
+    this.#held.before(prepared)
     this.#usage?.statements.add(prepared)
     if (changes !== 'nothing') this.writes++
     if (changes === 'schema') {
