@@ -1,8 +1,8 @@
-/** Inserts through `node.apply`: into SQLite, into SQLite in a worker thread, or counted by a reducer. */
+/** Inserts through `node.apply`: into SQLite with the driver that the mode names, into SQLite in a worker thread, or counted by a reducer. */
 import { join } from 'node:path'
 import { firstValueFrom, lastValueFrom, retry } from 'rxjs'
 import { msgpack, raft, type MembershipChange, type RaftNode } from 'rxraft'
-import { sqlite, type SqliteOptions } from 'rxraft/machine/sqlite'
+import { sqlite, type DriverName, type SqliteOptions } from 'rxraft/machine/sqlite'
 import { drive, fail, type Submit } from '../harness/load.ts'
 import { runWorker, type RunningSubject, type WorkerConfig } from '../harness/worker.ts'
 import { sum } from '../machine.ts'
@@ -25,10 +25,11 @@ function create(config: WorkerConfig): RaftNode<Command, number, null, number> {
   const path = join(config.directory, config.id, 'items.db')
   // With a short tail, a new server needs the database.
   const tail = config.mode === 'large' && { snapshotTailBytes: 64 * 1024 }
+  const here = config.mode === 'large' ? inserts : { ...inserts, driver: config.mode as DriverName }
   return raft({
     ...options,
     ...tail,
-    machine: sqlite(path, config.mode === 'worker' ? MODULE : inserts),
+    machine: sqlite(path, config.mode === 'worker' ? MODULE : here),
   })
 }
 

@@ -3,6 +3,7 @@ import { client } from './client.ts'
 import { container } from './container.ts'
 import { counts } from './counts.ts'
 import { dates } from './dates.ts'
+import { sqliteDrivers } from './drivers.ts'
 import { engine } from './engine.ts'
 import { storeSuite } from './compareStores.ts'
 import { failover } from './failover.ts'
@@ -45,6 +46,7 @@ export const suites: readonly Suite[] = [
     [client],
   ),
   machine,
+  sqliteDrivers,
   dates,
   longRun,
   jobs,

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { loadDriver } from '../../../adapters/machine/sqlite/drivers.ts'
 import { bundle } from '../../rig/bundle.ts'
+import { drivers } from '../../rig/sqliteDrivers.ts'
 import { start, type Cluster, type Outcome } from '../harness/cluster.ts'
 import type { Environment } from '../harness/server.ts'
 import { formatResults } from '../report/format.ts'
@@ -18,7 +19,7 @@ export const machine: Suite = {
     'inserts of 100 bytes into SQLite, compared with a reducer that only counts them; restart, memory and copy of a large database',
   onlyNamed: true,
   run: async (effort, environment, print) => {
-    print(`driver: ${loadDriver().name}`)
+    print(`driver of the worker thread and the large databases: ${loadDriver().name}`)
     const all = await measureInserts(effort, environment)
     print(formatResults(all))
     let smallest: Quantity['baseline']
@@ -50,8 +51,11 @@ async function measureInTurns(effort: Effort, environment: Environment) {
   const clusters = new Map<string, Cluster>()
   const measured: { mode: string; outstanding: number; outcome: Outcome }[] = []
   try {
-    for (const mode of ['reducer', 'sqlite', 'worker']) {
-      const cluster = await start({ name: mode, script: 'database.ts', mode }, environment)
+    for (const mode of ['reducer', ...drivers, 'worker']) {
+      const cluster = await start(
+        { name: mode.replace(':', '-'), script: 'database.ts', mode },
+        environment,
+      )
       clusters.set(mode, cluster)
       await cluster.measure({ outstanding: 16 }, effort.warmup)
     }
@@ -81,7 +85,7 @@ async function measureInserts(effort: Effort, environment: Environment): Promise
     const baseline = { ...caseOf('reducer'), name: 'reducer' }
     return [
       ...summarizeRuns('machine', caseOf('reducer')),
-      ...summarizeRuns('machine', caseOf('sqlite'), baseline),
+      ...drivers.flatMap((driver) => summarizeRuns('machine', caseOf(driver), baseline)),
       ...summarizeRuns('machine', caseOf('worker'), baseline),
     ]
   })

@@ -2,12 +2,14 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect } from 'rxraft/client'
+import type { DriverName } from 'rxraft/machine/sqlite'
 import { lastValueFrom } from 'rxjs'
 import { bundle } from '../../rig/bundle.ts'
 import { Caller } from '../../rig/calls.ts'
 import { startNode, WITH_CHANNEL } from '../../rig/child.ts'
 import { startCluster } from '../../rig/jobs/cluster.ts'
 import { CLUSTER } from '../../rig/jobs/node.ts'
+import { drivers } from '../../rig/sqliteDrivers.ts'
 import { installLibraries } from '../harness/libraries.ts'
 import { LIBRARIES, startRedis, type Database } from '../jobs/databases.ts'
 import type { Target } from '../jobs/queues.ts'
@@ -16,8 +18,8 @@ import { summarize, type Quantity, type Result } from '../report/report.ts'
 import type { Application, Delays } from '../schedules/application.ts'
 import type { Effort, Suite } from '../suite.ts'
 
-/** The schedules are stored in this many portions, and one of them is due together. */
-const PORTIONS = 10
+/** The schedules are stored in portions of this size, and the first is due together. */
+const PORTION = 10_000
 const MAX_READY_MS = 2000
 const IDLE_SECONDS = 5
 const SETTLE_MS = 1000
@@ -33,7 +35,7 @@ interface Setup extends Effort {
 export const schedules: Suite = {
   name: 'schedules',
   about:
-    "stored schedules on three servers, a tenth of them due together, compared with BullMQ's job schedulers",
+    "stored schedules on three servers, 10,000 of them due together, compared with BullMQ's job schedulers",
   onlyNamed: true,
   run: async (effort, { directory: parent, profiles }, print) => {
     const directory = mkdtempSync(join(parent, 'schedules-'))
@@ -47,9 +49,9 @@ export const schedules: Suite = {
     try {
       const rival = await measureBullMq(setup, print)
       const results = report('BullMQ', rival)
-      for (const isDatabase of [false, true]) {
-        const ours = (await measureRxraft(setup, isDatabase)).map((it) => withAim(it, rival))
-        results.push(...report(isDatabase ? 'rxraft on SQLite' : 'rxraft in memory', ours))
+      for (const driver of [undefined, ...drivers]) {
+        const ours = (await measureRxraft(setup, driver)).map((it) => withAim(it, rival))
+        results.push(...report(driver ? `rxraft on ${driver}` : 'rxraft in memory', ours))
       }
       return results
     } finally {
@@ -80,9 +82,9 @@ async function measureBullMq(setup: Setup, print: (text: string) => void): Promi
   return measure('BullMQ', redis.address, setup).finally(() => redis.stop())
 }
 
-async function measureRxraft(setup: Setup, isDatabase: boolean): Promise<Measured[]> {
+async function measureRxraft(setup: Setup, driver: DriverName | undefined): Promise<Measured[]> {
   const home = mkdtempSync(join(setup.directory, 'servers-'))
-  const cluster = await startCluster(home, { nodeArgs: setup.nodeArgs, isDatabase })
+  const cluster = await startCluster(home, { nodeArgs: setup.nodeArgs, driver })
   const client = connect({ cluster: CLUSTER, servers: cluster.address.split(',') })
   // This command changes nothing, and its answer has the index and term of its entry.
   const mark = () =>
@@ -99,7 +101,7 @@ async function measureRxraft(setup: Setup, isDatabase: boolean): Promise<Measure
       await sleep(IDLE_SECONDS * 1000)
       last = await mark()
       // A database has a clock, so the mark comes with an entry for its time.
-      const own = isDatabase ? 2 : 1
+      const own = driver ? 2 : 1
       count(`idle for ${IDLE_SECONDS} s`, 'entries', last.index - stored.index - own)
     })
     count('while firing', 'elections', (await mark()).term - last.term)
@@ -123,13 +125,14 @@ async function measure(
     WITH_CHANNEL,
   )
   const caller = new Caller<Application>(child.process)
-  const portion = Math.ceil(total / PORTIONS)
+  const portion = Math.min(total, PORTION)
+  const portions = Math.round(total / portion)
   try {
     // The start of the process and its connection do not count.
     await caller.call('store', 0, 1)
     const began = performance.now()
-    for (let i = 0; i < PORTIONS; i++) await caller.call('store', i * portion, portion)
-    const portionMs = (performance.now() - began) / PORTIONS
+    for (let i = 0; i < portions; i++) await caller.call('store', i * portion, portion)
+    const portionMs = (performance.now() - began) / portions
     await onStored?.()
     const delays: Delays[] = []
     // Changing a schedule can take longer than creating it.

@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import type { DriverName } from 'rxraft/machine/sqlite'
 import { freePorts } from '../ports.ts'
 import { Daemon } from '../daemon.ts'
 import { waitFor } from '../eventually.ts'
@@ -11,7 +12,7 @@ export interface ServerConfig {
   readonly clients: Readonly<Record<string, string>>
   readonly directory: string
   /** Keeps the state in SQLite. */
-  readonly isDatabase?: boolean
+  readonly driver?: DriverName | undefined
   readonly options: {
     snapshotEntries?: number
     snapshotTailBytes?: number
@@ -36,7 +37,7 @@ export async function startCluster(
   {
     size = 3,
     started = Infinity,
-    isDatabase = false,
+    driver = undefined as DriverName | undefined,
     nodeArgs = [] as readonly string[],
     program = new URL('server.ts', import.meta.url),
   } = {},
@@ -52,7 +53,7 @@ export async function startCluster(
     peers,
     clients,
     directory,
-    isDatabase,
+    driver,
     options,
   })
   const servers = ids.slice(0, started).map((id) => {

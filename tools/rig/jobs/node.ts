@@ -9,7 +9,7 @@ import type { ServerConfig } from './cluster.ts'
 export const CLUSTER = 'jobs'
 
 /** A member of a cluster for jobs, with files, TCP and default timeouts. */
-export const nodeOf = ({ id, peers, directory, isDatabase, options }: ServerConfig) => {
+export const nodeOf = ({ id, peers, directory, driver, options }: ServerConfig) => {
   const common = {
     id,
     members: Object.keys(peers),
@@ -17,8 +17,11 @@ export const nodeOf = ({ id, peers, directory, isDatabase, options }: ServerConf
     transport: tcp({ id, cluster: CLUSTER, listen: peers[id]!, peers }),
     ...options,
   }
-  const node = isDatabase
-    ? raft({ ...common, machine: sqlite(join(directory, `${id}.db`), sqliteCoordination) })
+  const node = driver
+    ? raft({
+        ...common,
+        machine: sqlite(join(directory, `${id}.db`), { ...sqliteCoordination, driver }),
+      })
     : raft({ ...common, machine: combine(coordination) })
   return node as RaftNode<unknown, unknown, unknown, unknown>
 }
