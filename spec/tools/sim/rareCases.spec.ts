@@ -100,7 +100,7 @@ function copyFailedDatabase(run: ClusterRun): void {
     )
     snapshot$.subscribe(() => {
       isDue = true
-      source.node.propose(['ledger', callers.soundOrder()]).subscribe(IGNORE)
+      source.node.apply(['ledger', callers.soundOrder()]).catch(noop)
       cluster.clock.after(ASK_MS / 2, () => source.server.start())
     })
   })

@@ -61,8 +61,8 @@ function startPod(program: string, options: ProgramOptions, onEnd: () => void): 
     return code
   })
   const reports$ = fromEvent(child, 'message', (message: Report) => message).pipe(
-    takeUntil(ended),
     filter((message) => 'id' in message),
+    takeUntil(ended),
     shareReplay({ bufferSize: 1, refCount: true }),
   )
   const gone = (): Error => new Error(`the replica at ${options.listen!} has ended`)
