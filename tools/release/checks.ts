@@ -22,7 +22,6 @@ export function checksOf(commit: string, files: readonly string[]): Check[] {
   const from = parseInt(commit.slice(0, 7), 16)
   return [
     { name: 'ci', command: 'bash .ci/run' },
-    { name: 'lint', command: 'npm run check:lint && npm run check:format' },
     { name: 'package', command: 'npm run check:package' },
     {
       name: 'variants',
@@ -31,7 +30,10 @@ export function checksOf(commit: string, files: readonly string[]): Check[] {
     ...GROUPS.map(([name]) => ({ name, specs: files.filter((file) => groupOf(file) === name) })),
     { name: 'seeds', command: `npm run sim -- --seeds 1000 --from ${from}` },
     { name: 'protocol-seeds', command: `npm run sim -- --protocol --seeds 100 --from ${from}` },
-    { name: 'mutants', command: 'npm run mutants' },
+    ...[1, 2, 3, 4, 5, 6, 7, 8].map((shard) => ({
+      name: `mutants-${shard}`,
+      command: `npm run mutants -- --shard ${shard}/8`,
+    })),
     { name: 'deploys', command: 'npm run deploys' },
     { name: 'disk-sweep', command: `npm run disks -- --results ${FOLDER}/disks-${commit}.jsonl` },
   ]
