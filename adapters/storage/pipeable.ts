@@ -1,5 +1,6 @@
 import { defer, map, tap } from 'rxjs'
 import { withOffer, type Abilities } from '../../lib/contracts/abilities.ts'
+import { withBare } from '../../lib/contracts/bare.ts'
 import { checkDiskRequest } from '../../lib/contracts/diskShapes.ts'
 import type { DiskRequest } from '../../lib/protocol/storage.ts'
 import type { Storage } from '../../lib/types/adapterTypes.ts'
@@ -30,5 +31,5 @@ export function pipeable<A extends Abilities>(
         map((event) => (event.type === 'restored' ? withOffer(event, offer, isInMemory) : event)),
       )
     })
-  return Object.assign(storage, abilities)
+  return Object.assign(withBare(storage, inner), abilities)
 }

@@ -1,5 +1,6 @@
 import { catchError, EMPTY, interval, mergeMap, Observable, tap, type Subscriber } from 'rxjs'
 import { withOffer, type Offer } from '../../lib/contracts/abilities.ts'
+import { withBare } from '../../lib/contracts/bare.ts'
 import { checkOutbound, encodable } from '../../lib/contracts/envelopeShapes.ts'
 import type { Envelope } from '../../lib/protocol/messages.ts'
 import type { Notice } from '../../lib/protocol/storage.ts'
@@ -59,15 +60,14 @@ export function tcp(options: TcpOptions): Transport {
   checkNames('tcp', options, options.strict)
   const config = resolveSettings(options)
   const { cluster, security } = config
-  const transport: Transport = (outbound) =>
-    new Observable((subscriber) =>
-      run(config, { describe }, outbound.pipe(checkOutbound(encodable)), subscriber),
-    )
+  const bare: Transport = (outbound) =>
+    new Observable((subscriber) => run(config, { describe }, outbound, subscriber))
+  const transport: Transport = (outbound) => outbound.pipe(checkOutbound(encodable), bare)
   const describe = () => ({
     cluster,
     certificates: security.current ? endings(security.current().tls) : [],
   })
-  return Object.assign(transport, { describe })
+  return Object.assign(withBare(transport, bare), { describe })
 }
 
 function run(

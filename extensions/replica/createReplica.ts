@@ -25,7 +25,7 @@ import {
   type RaftOptions,
   type Transport,
 } from 'rxraft'
-import { boundaryOf, defaultLog } from 'rxraft/internal'
+import { boundaryOf, defaultLog, ownWrapper } from 'rxraft/internal'
 import { peerAddress } from './addresses.ts'
 import { createCalls } from './calls.ts'
 import { leavingOnSignal } from './leave.ts'
@@ -85,12 +85,12 @@ export function createReplica<S, C, R, Q, A>(
     tap((output) => 'saved' in output && latest$.next(output)),
     filter((output) => 'type' in output),
   )
-  const withRules: Transport = (outbound) =>
+  const withRules = (network: Transport): Transport => (outbound) =>
     merge(
       rules$,
       outbound.pipe(
         map((envelope) => routed(envelope, latest$.value)),
-        transport,
+        network,
       ),
     )
   const onNotice = (notice: Notice): void => {
@@ -108,8 +108,7 @@ export function createReplica<S, C, R, Q, A>(
       filter((members) => members !== undefined),
       take(1),
     ),
-    // Tools ask the transport for the cluster's name and its certificates.
-    transport: Object.assign(withRules, transport),
+    transport: ownWrapper(transport, withRules),
     log: typeof log === 'function' || log === false ? onNotice : log,
   })
   // What the rules see of a failure has not reached the application.

@@ -1,4 +1,5 @@
 import { ConfigError, type Transport } from 'rxraft'
+import { bareOf } from 'rxraft/internal'
 
 type Wrap = (transport: Transport) => Transport
 
@@ -18,6 +19,7 @@ export function wrapTransport(inner: Transport, wrap: Wrap = (same) => same): Tr
     if (!NO_SOURCE.test(String(error))) throw error
   }
   if (typeof wrapped !== 'function') throw refusal()
+  if (bareOf(wrapped) !== undefined) return wrapped
   const checked: Transport = (outbound) => {
     const inbound$ = wrapped(outbound)
     if (typeof inbound$?.subscribe !== 'function') throw refusal()

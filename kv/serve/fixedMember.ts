@@ -1,5 +1,6 @@
 import { concat, defer, EMPTY, map, merge, NEVER, Observable, switchMap, take } from 'rxjs'
 import { raft, type Envelope, type Transport } from 'rxraft'
+import { ownWrapper } from 'rxraft/internal'
 import { file } from 'rxraft/storage/file'
 import { tcp } from 'rxraft/transport/tcp'
 import type { Credentials } from '../../extensions/admin/access/credentials.ts'
@@ -122,7 +123,8 @@ function createTransport(options: ServeOptions, peers: Peers, parts?: NodeParts)
     ...(secret !== undefined && { secret }),
     ...(tls !== undefined && { tls }),
   })
-  return guarded((outbound) => outbound.pipe(map(withPeerAddress()), transport), parts)
+  const addressing = ownWrapper(transport, (inner) => (outbound) => outbound.pipe(map(withPeerAddress()), inner))
+  return guarded(addressing, parts)
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { Observable } from 'rxjs'
 import type { Transport } from 'rxraft'
+import { ownWrapper } from 'rxraft/internal'
 import type { FileOptions } from 'rxraft/storage/file'
 import type { AnyNode } from '../../extensions/admin/anyNode.ts'
 import type { LogLine } from '../../extensions/admin/monitoring/logLine.ts'
@@ -67,4 +68,4 @@ export const fileOptions = (
 
 /** Keeps from servers of version 0.1 what they would get wrong. */
 export const guarded = (transport: Transport, parts?: NodeParts): Transport =>
-  parts ? parts.gate.guard(filterFingerprints(transport)) : transport
+  parts ? ownWrapper(transport, (inner) => parts.gate.guard(filterFingerprints(inner))) : transport

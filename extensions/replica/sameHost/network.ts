@@ -10,6 +10,7 @@ import {
   type SchedulerLike,
 } from 'rxjs'
 import type { NodeId, Transport } from 'rxraft'
+import { ownWrapper } from 'rxraft/internal'
 import type { SharedDirectory } from 'rxraft/storage/file'
 import { discovery, polled } from '../discovery.ts'
 import { overTcp, type Network, type NetworkOptions } from '../network.ts'
@@ -28,22 +29,19 @@ export function loopbackNetwork(
   const protectedOptions = tls === undefined ? { ...options, secret } : options
   const { probe, createTransport } = overTcp(protectedOptions, id, `${HOST}:0`, undefined)
   const port$ = new ReplaySubject<number>(1)
-  const notingPort = (inner: Transport): Transport => {
-    const transport: Transport = (outbound) =>
+  const notingPort = (inner: Transport): Transport => (outbound) =>
       inner(outbound).pipe(
         tap((it) => {
           if ('code' in it && it.code === 'listening') port$.next(Number(/\d+$/.exec(it.message)))
         }),
       )
-    return Object.assign(transport, inner)
-  }
   // A damaged replica asks the others before it has a port.
   const addresses$ = port$.pipe(take(1), startWith(undefined), switchMap(addressesFor))
   return {
     address: undefined,
     lookups$: discovery(addresses$, undefined, scheduler).lookups$,
     probe,
-    createTransport: (answer) => notingPort(createTransport(answer)),
+    createTransport: (answer) => ownWrapper(createTransport(answer), notingPort),
   }
 }
 

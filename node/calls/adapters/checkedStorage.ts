@@ -1,5 +1,6 @@
-import { defer, map, tap } from 'rxjs'
+import { defer, map, pipe, tap } from 'rxjs'
 import { offerIn } from '../../../lib/contracts/abilities.ts'
+import { bareOf } from '../../../lib/contracts/bare.ts'
 import { checkDiskEvent } from '../../../lib/contracts/diskShapes.ts'
 import { notice, withoutNullId } from '../../../lib/contracts/logShapes.ts'
 import { typeOf } from '../../../lib/contracts/shape.ts'
@@ -8,9 +9,13 @@ import type { Storage } from '../../../lib/types/adapterTypes.ts'
 import { ChunkAnswers } from './chunkAnswers.ts'
 import { droppedValue, outputOf } from './outputOf.ts'
 import { withReadBack } from './readBack.ts'
+import { subscribedOnce } from './subscribedOnce.ts'
 
 /** Errors with `InvariantError` at an event that a node cannot read, or that would leave it waiting. */
 export function checkedStorage(given: Storage): Storage {
+  const bare = bareOf(given)
+  // An earlier start may have written the data through an operator.
+  if (bare !== undefined) return pipe(bare, map((it) => (it.type === 'saved' ? it : readable(it))))
   const checked: Storage = (requests) =>
     defer(() => {
       const answers = new ChunkAnswers()
@@ -23,10 +28,11 @@ export function checkedStorage(given: Storage): Storage {
         }),
       )
     })
-  return withReadBack(checked, (loaded) => {
+  const readingBack = withReadBack(checked, (loaded) => {
     const offer = offerIn(loaded)
     return offer?.durable === given ? undefined : offer?.keepDraft?.()
   })
+  return subscribedOnce(readingBack)
 }
 
 function readable(value: DiskEvent): DiskEvent {

@@ -1,12 +1,12 @@
 import { map, pipe, type OperatorFunction } from 'rxjs'
 import { offerIn, withoutOffer } from '../../../lib/contracts/abilities.ts'
 import type { Abilities, Offer } from '../../../lib/contracts/abilities.ts'
+import { bareOf } from '../../../lib/contracts/bare.ts'
 import type { EngineSettings } from '../../../lib/options/settings.ts'
 import { uses } from '../../../lib/protocol/behaviours.ts'
 import type { Described, Storage, Transport } from '../../../lib/types/adapterTypes.ts'
 import { checkedStorage } from './checkedStorage.ts'
 import { checkedTransport } from './checkedTransport.ts'
-import { subscribedOnce } from './subscribedOnce.ts'
 
 /** The adapters as a node sees them. Those in a `pipe` get their methods when they have started, so look these up late. */
 export interface Adapters {
@@ -19,9 +19,10 @@ export function connectAdapters(
   given: Adapters & Pick<EngineSettings, 'protocol' | 'scheduler'>,
 ): Adapters {
   const isWanted = ({ durable }: Offer) => !!durable || uses(given.protocol, 'pipedBookmarks')
+  const transport = bareOf(given.transport) ?? checkedTransport(given.transport, given.scheduler)
   return {
-    storage: withAbilities(subscribedOnce(checkedStorage(given.storage)), given.storage, isWanted),
-    transport: withAbilities(checkedTransport(given.transport, given.scheduler), given.transport),
+    storage: withAbilities(checkedStorage(given.storage), given.storage, isWanted),
+    transport: withAbilities(transport, given.transport),
   }
 }
 

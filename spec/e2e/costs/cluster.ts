@@ -1,17 +1,21 @@
 // Three servers in one process, with files and TCP. Prints as JSON what each kind of call costs all of them together.
+import { createHook } from 'node:async_hooks'
 import fs from 'node:fs'
 import { Session } from 'node:inspector/promises'
+import { Socket } from 'node:net'
 import { setImmediate } from 'node:timers/promises'
 import threads from 'node:worker_threads'
-import { firstValueFrom, pipe, share, tap } from 'rxjs'
+import { firstValueFrom, share } from 'rxjs'
 import { combine, raft, type Machine } from 'rxraft'
-import { coordinate, coordination } from 'rxraft/coordination'
+import { connect } from 'rxraft/client'
+import { serveClients } from 'rxraft/client/server'
+import { coordinate, coordination, serveCoordination } from 'rxraft/coordination'
 import { file } from 'rxraft/storage/file'
 import { tcp } from 'rxraft/transport/tcp'
 
-export type Costs = Record<'messages' | 'fileWrites' | 'wakeUps' | 'steps' | 'calls', number>
+export type Costs = Record<'messages' | 'fileWrites' | 'wakeUps' | 'timers' | 'steps' | 'calls', number>
 
-const [directory, ...ports] = process.argv.slice(2)
+const [directory, clientPort, ...ports] = process.argv.slice(2)
 const SAMPLES = 21
 const PATIENCE_MS = 600_000
 const VALUE = 'x'.repeat(64)
@@ -21,7 +25,18 @@ profiler.connect()
 await profiler.post('Profiler.enable')
 await profiler.post('Profiler.startPreciseCoverage', { callCount: true })
 
-let counted = { messages: 0, wakeUps: 0 }
+let counted = { messages: 0, wakeUps: 0, timers: 0 }
+
+createHook({
+  init: (_, type) => void (counted.timers += Number(type === 'Timeout' || type === 'Immediate')),
+}).enable()
+
+// A client and its server write each frame by itself.
+const writeTo = Reflect.get(Socket.prototype, 'write') as (...args: unknown[]) => boolean
+Socket.prototype.write = function (this: Socket, ...args: unknown[]) {
+  if ([this.localPort, this.remotePort].includes(Number(clientPort))) counted.messages++
+  return writeTo.apply(this, args)
+}
 
 const { notify } = Atomics
 Atomics.notify = (array: Int32Array | BigInt64Array, index: number) => {
@@ -61,10 +76,7 @@ const nodes = Object.entries(peers).map(([id, listen]) =>
     members: Object.keys(peers),
     machine: combine({ last, ...coordination }, { main: 'last' }),
     storage: file(`${directory}/${id}`),
-    transport: pipe(
-      tap(() => counted.messages++),
-      tcp({ id, cluster: 'costs', listen, peers, idleTimeout: PATIENCE_MS }),
-    ),
+    transport: tcp({ id, cluster: 'costs', listen, peers, idleTimeout: PATIENCE_MS }),
     heartbeat: 1_000,
     electionTimeout: [3_000, 4_000],
     proposeTimeout: PATIENCE_MS,
@@ -84,18 +96,21 @@ globalThis.setTimeout = ((work: () => void, ms = 0) =>
   realTimeout(work, ms < 100 ? ms : PATIENCE_MS)) as typeof setTimeout
 
 const leaderId = (await firstValueFrom(nodes[0]!.leader$))!.id
+const leader = nodes.find(({ id }) => id === leaderId)!
 const follower = nodes.find(({ id }) => id !== leaderId)!
 
 /** The calls of Node's own functions are left out, because they differ between its versions. */
 async function takeCosts(): Promise<Costs> {
   const { result } = await profiler.post('Profiler.takePreciseCoverage')
   const costs = { ...counted, fileWrites: Atomics.exchange(fileWrites, 0, 0), steps: 0, calls: 0 }
-  counted = { messages: 0, wakeUps: 0 }
+  counted = { messages: 0, wakeUps: 0, timers: 0 }
   for (const { url, functions } of result) {
     if (!url.includes('/dist/')) continue
     for (const { functionName, ranges } of functions) {
       costs.calls += ranges[0]!.count
       if (functionName === 'endTurn') costs.steps += ranges[0]!.count
+      // An operator that counts would switch on the checks of the transport.
+      if (/^addressed\d*$/.test(functionName)) costs.messages += ranges[0]!.count
     }
   }
   return costs
@@ -108,6 +123,7 @@ async function costsOf(call: () => Promise<unknown>): Promise<Costs> {
     await call()
     // What is left of a call falls into the next sample.
     await setImmediate()
+    counted.timers--
     samples.push(await takeCosts())
   }
   const medianOf = (name: string) =>
@@ -115,15 +131,32 @@ async function costsOf(call: () => Promise<unknown>): Promise<Costs> {
   return Object.fromEntries(Object.keys(samples[0]!).map((it) => [it, medianOf(it)])) as Costs
 }
 
+function costsOfJob(shop: ReturnType<typeof coordinate>, name: string): Promise<Costs> {
+  const queue = shop.queue<string, null>(name)
+  const done$ = queue.work(() => null).pipe(share())
+  done$.subscribe()
+  return costsOf(() => Promise.all([firstValueFrom(done$), queue.add(VALUE)]))
+}
+
 const write = () => follower.apply(VALUE)
-const one = await costsOf(write)
-const many = await costsOf(() => Promise.all(Array.from({ length: 256 }, write)))
-
 const options = { timeout: PATIENCE_MS, sessionTimeout: PATIENCE_MS }
-const queue = coordinate(follower, options).queue<string, null>('mails')
-const done$ = queue.work(() => null).pipe(share())
-done$.subscribe()
-const job = await costsOf(() => Promise.all([firstValueFrom(done$), queue.add(VALUE)]))
+const onFollower = {
+  'one write': await costsOf(write),
+  '256 writes at once': await costsOf(() => Promise.all(Array.from({ length: 256 }, write))),
+  'one job': await costsOfJob(coordinate(follower, options), 'mails'),
+}
 
-console.log(JSON.stringify({ 'one write': one, '256 writes at once': many, 'one job': job }))
+const listen = `127.0.0.1:${clientPort}`
+const link = { cluster: 'costs', idleTimeout: PATIENCE_MS }
+const { watch } = serveCoordination(leader)
+const notice$ = serveClients(leader, { ...link, listen, watch }).pipe(share())
+notice$.subscribe()
+await firstValueFrom(notice$)
+const client = connect({ ...link, servers: [listen], strict: false })
+const ofClient = {
+  "a client's write": await costsOf(() => client.apply(VALUE)),
+  "a client's job": await costsOfJob(coordinate(client, options), 'letters'),
+}
+
+console.log(JSON.stringify({ ...onFollower, ...ofClient }))
 process.exit()

@@ -20,7 +20,7 @@ let counted: Record<string, Costs>
 
 beforeAll(async () => {
   const script = compile('spec/e2e/costs/cluster.ts', { rxraft: 'dist' })
-  const ports = (await freePorts(3)).map(String)
+  const ports = (await freePorts(4)).map(String)
   // An optimizing compiler inlines functions, whose calls V8 then does not count.
   const child = startNode(['--no-opt', '--no-maglev', script, directory(), ...ports])
   expect(await child.endWithin(110_000), child.output()).toEqual({ code: 0, signal: null })
