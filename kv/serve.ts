@@ -7,7 +7,7 @@ import {
   Observable,
   of,
   Subscription,
-  switchMap,
+  share, switchMap,
   takeUntil,
   type Observer,
 } from 'rxjs'
@@ -138,10 +138,12 @@ function run(options: ServeOptions, launch: Launch): Observable<ServerLine> {
       complete: () => subscriber.complete(),
     }
     const beforeStart = (node: ServedNode): void => {
-      const monitor = new Monitor(node, options.settings)
+      // Five parts only watch the steps, and each subscription would cost time in every step.
+      const watched = { ...node, trace$: node.trace$.pipe(share()) }
+      const monitor = new Monitor(watched, options.settings)
       id = node.id
       record = (line) => monitor.record(line)
-      subscriber.add(startServices({ ...parts, node, monitor }, options, observer))
+      subscriber.add(startServices({ ...parts, node, watched, monitor }, options, observer))
     }
     subscriber.add(launch(parts, beforeStart).subscribe(observer))
   })
@@ -149,22 +151,22 @@ function run(options: ServeOptions, launch: Launch): Observable<ServerLine> {
 
 /** Starts all that a server has beside its node. Call it before the node starts. */
 function startServices(
-  parts: NodeParts & { readonly node: ServedNode; readonly monitor: Monitor },
+  parts: NodeParts & { readonly node: ServedNode; readonly watched: ServedNode; readonly monitor: Monitor },
   options: ServeOptions,
   { next, error }: Observer<LogLine>,
 ): Subscription {
-  const { node, monitor, limits, gate } = parts
+  const { node, watched, monitor, limits, gate } = parts
   const running = new Subscription()
   running.add(gate.start(node))
   const changes = new ChangeBuffer(node, limits.sizes.changes)
   const clock = new LogClock(node)
-  const contacts = new Contacts(node)
+  const contacts = new Contacts(watched)
   running.add(monitor.start())
   const security = createHttpSecurity(options, next)
   const overview = createOverview(
     {
       ...options,
-      node,
+      node: watched,
       limits,
       metrics$: monitor.metrics$,
       namesOf: keysIn,
@@ -187,7 +189,7 @@ function startServices(
   for (const warning of options.secretWarnings ?? []) next(logLine('secret-not-text', warning))
 
   // A replica says itself why it has no leader, and what to do.
-  const lines$ = logLines(node, contacts.isReachable, formatNotice).pipe(
+  const lines$ = logLines(watched, contacts.isReachable, formatNotice).pipe(
     filter(({ code }) => code !== 'no-leader' || node.waiting$ === undefined),
   )
   running.add(lines$.subscribe({ next, error }))

@@ -18,6 +18,7 @@ import {
   timer,
   type Observable,
 } from 'rxjs'
+import { boundaryOf } from 'rxraft/internal'
 import { describeSpace } from '../coordination/space.ts'
 import type { LimitUsage } from '../../extensions/admin/limitUsage.ts'
 import type { LogLine } from '../../extensions/admin/monitoring/logLine.ts'
@@ -96,7 +97,9 @@ export class Limits {
       memory: watchMemory(this.#memory),
       disk: maxDisk === undefined ? of(null) : watchDisk(data, maxDisk),
     }).pipe(tap((usage) => this.#usage$.next(usage)))
-    const reported$ = node.status$.pipe(
+    // The node's own `status$` would copy the status in each step.
+    const status$ = boundaryOf(node)?.inner(node, 'status$') ?? node.status$
+    const reported$ = status$.pipe(
       tap(({ role, full }) => (this.#full = role === 'leader' ? full : [])),
       catchError(() => EMPTY),
     )
