@@ -9,6 +9,8 @@ export interface Traffic {
   readonly bytes: number
 }
 
+export const ONE_WRITER: Traffic = { kind: 'put', clients: 1, bytes: 64 }
+
 /** Number of keys that are written and read. */
 export const KEYS = 1000
 
@@ -38,6 +40,8 @@ export interface MeasuredStore {
   /** Writes every key once. Call it before any traffic with values of this size. */
   fill(bytes: number): Promise<void>
   measure(traffic: Traffic, seconds: number): Promise<TrafficResult>
+  /** Lets a just-in-time compiler finish its work. */
+  warmUp?(): Promise<void>
   stop(): Promise<void>
 }
 

@@ -9,7 +9,8 @@ export type Claim = 'job' | 'lock' | 'firing'
 export type Rates = Readonly<Record<'added' | 'added in bulk' | 'worked' | 'both', number>>
 
 export interface Application {
-  readonly measure: (name: string, workers: number, seconds: number) => Promise<Rates>
+  /** Goes on until both the time has passed and `minJobs` jobs are done. */
+  readonly measure: (name: string, workers: number, seconds: number, minJobs?: number) => Promise<Rates>
   readonly add: (name: string) => Promise<void>
   /** Resolves when this process has the claim, which it never gives back. A firing is due at `second` of a minute. */
   readonly hold: (claim: Claim, name: string, second: number) => Promise<void>
@@ -23,7 +24,7 @@ const JOBS_PER_WORKER = 20
 const target = JSON.parse(process.argv[2]!) as Target
 
 /** Adds jobs with one call each, adds as many in bulk, and works on all of them. */
-async function measure(name: string, workers: number, seconds: number): Promise<Rates> {
+async function measure(name: string, workers: number, seconds: number, minJobs = 0): Promise<Rates> {
   const queue = await openQueue(target, name)
   const values = new Array<object>(workers).fill(VALUE)
   const repeat = async (add: () => Promise<unknown>) => {
@@ -39,7 +40,7 @@ async function measure(name: string, workers: number, seconds: number): Promise<
       if (--left === 0) drained.resolve()
     },
   )
-  while (ms.single + ms.bulk + ms.work < 1000 * seconds) {
+  while (ms.single + ms.bulk + ms.work < 1000 * seconds || 2 * jobs < minJobs) {
     jobs += JOBS_PER_WORKER * workers
     left = 2 * JOBS_PER_WORKER * workers
     ms.single += await duration(() => Promise.all(values.map(() => repeat(() => queue.add(VALUE)))))

@@ -1,11 +1,14 @@
 import { launch } from '../harness/server.ts'
 import { kv } from '../stores/kv.ts'
-import type { MeasuredStore, TrafficResult, Traffic } from '../traffic.ts'
+import { ONE_WRITER, type MeasuredStore, type TrafficResult, type Traffic } from '../traffic.ts'
 
-/** Warm-up for the JIT compiler, a second each. */
-const WARM_UP: readonly Traffic[] = (['put', 'get', 'put', 'get'] as const).map((kind) => {
-  return { kind, clients: 256, bytes: 64 }
-})
+/** The least calls of each traffic. V8 optimizes a function after thousands of runs, and most of ours run once for a batch. */
+const WARM_UP: readonly (readonly [Traffic, number])[] = [
+  [{ ...ONE_WRITER, clients: 256 }, 20_000],
+  [{ ...ONE_WRITER, kind: 'get', clients: 256 }, 20_000],
+  [{ ...ONE_WRITER, kind: 'get' }, 2_000],
+  [ONE_WRITER, 6_000],
+]
 
 /** Starts three rxraft servers on loopback, and clients of rxraft/kv in a process of their own. */
 export async function client(directory: string): Promise<MeasuredStore> {
@@ -22,12 +25,14 @@ export async function client(directory: string): Promise<MeasuredStore> {
   const fill = async (bytes: number): Promise<void> => {
     await process.call('act', 'fill', bytes)
   }
+  const warmUp = async (): Promise<void> => {
+    for (const [traffic, calls] of WARM_UP)
+      for (let done = 0; done < calls; ) done += (await measure(traffic, 1)).rate
+  }
   try {
     await store.leader()
     await process.call('start')
-    await fill(64)
-    for (const traffic of WARM_UP) await measure(traffic, 1)
-    return { name: 'rxraft', fill, measure, stop }
+    return { name: 'rxraft', fill, measure, warmUp, stop }
   } catch (error) {
     await stop()
     throw error

@@ -4,6 +4,7 @@ import { summarize, type Result } from '../report/report.ts'
 import type { Suite } from '../suite.ts'
 import {
   nameOf,
+  ONE_WRITER,
   traffics,
   type MeasuredStore,
   type TrafficResult,
@@ -28,8 +29,11 @@ export const storeSuite = (
     const contenders: MeasuredStore[] = []
     try {
       for (const make of makes) contenders.push(await make(directory))
+      const [fresh] = await measureInTurns(contenders, [ONE_WRITER], 1, seconds)
+      for (const contender of contenders) await contender.warmUp?.()
       const all = await measureInTurns(contenders, traffics(effort), runs, seconds)
-      const found = all.flatMap((it) => report(suite.name, it))
+      const found = [...report(suite.name, fresh!, ', fresh'), ...all.flatMap((it) => report(suite.name, it))]
+      if (ours.length > 0) print('All cases but "fresh" follow a warm-up, which ends with thousands of single writes.')
       print(formatResults(found))
       return found
     } finally {
@@ -75,10 +79,10 @@ const METRICS = [
   ['max', 'max'],
 ] as const
 
-function report(suite: string, { traffic, all }: Turns): Result[] {
+function report(suite: string, { traffic, all }: Turns, suffix = ''): Result[] {
   const last = all.at(-1)!
   return all.flatMap(({ name, runs }) => {
-    const named = { suite, case: `${name}: ${nameOf(traffic)}` }
+    const named = { suite, case: `${name}: ${nameOf(traffic)}${suffix}` }
     const one = (metric: string, unit: string, read: (served: TrafficResult) => number): Result => {
       const values = runs.map(read)
       if (name === last.name) return summarize({ ...named, metric, unit, values })

@@ -19,6 +19,8 @@ import type { Effort, Suite } from '../suite.ts'
 import { startNode, WITH_CHANNEL } from '../../rig/child.ts'
 
 const WORKERS = [1, 16, 256]
+/** V8 optimizes a function after thousands of runs, however long these take. */
+const WARM_UP_JOBS = 4_000
 const MAX_TAKEOVER_MS = 500
 
 const OTHERS = [
@@ -30,7 +32,7 @@ const OTHERS = [
 /** By the case of rxraft: the rival in the metric `both`, and the least ratio to it. */
 const AIMS: Partial<Record<string, readonly [Target['name'], number]>> = {
   'rxraft in a follower, 1 at a time': ['BullMQ', 0.35],
-  'rxraft, 1 at a time': ['pg-boss with standby', 1.5],
+  'rxraft, 1 at a time': ['BullMQ', 0.25],
   'rxraft, 16 at a time': ['BullMQ', 1],
   'rxraft, 256 at a time': ['BullMQ', 3],
 }
@@ -64,10 +66,10 @@ export const jobs: Suite = {
       },
     })
     try {
-      // `--outstanding 1` asks for one comparison alone: a follower against BullMQ.
-      const isFollowerOnly = effort.outstanding.every((load) => load === 1)
+      // `--outstanding 1` asks only for the rates of one job at a time, beside BullMQ.
+      const isOneAtATime = effort.outstanding.every((load) => load === 1)
       const rivals: Subject[] = []
-      for (const [name, start] of isFollowerOnly ? OTHERS.slice(0, 1) : OTHERS) {
+      for (const [name, start] of isOneAtATime ? OTHERS.slice(0, 1) : OTHERS) {
         try {
           const database = await start(directory)
           stops.push(() => database.stop())
@@ -91,14 +93,15 @@ export const jobs: Suite = {
         const cluster = await startCluster(directory, { nodeArgs })
         stops.push(() => cluster.stop())
         const subjects = [subjectOf('rxraft', cluster.address), ...rivals]
-        yield* rates(subjects, effort, WORKERS)
-        yield* takeovers(subjects, cluster, effort)
-        print('Not measured: by default, pg-boss frees the job of a dead worker after 15 minutes.')
+        yield* rates(subjects, effort, isOneAtATime ? [1] : WORKERS)
+if (!isOneAtATime) {        yield* takeovers(subjects, cluster, effort)
+        print('Not measured: by default, pg-boss frees the job of a dead worker after 15 minutes.')}
         // Its heartbeats would take time from the next cluster.
         await cluster.stop()
       }
+      print(`Each rate follows a warm-up with the same load, of at least ${WARM_UP_JOBS} jobs and ${effort.warmup} s.`)
       const results: Result[] = []
-      for (const part of isFollowerOnly ? [inFollower()] : [throughClient(), inFollower()]) {
+      for (const part of [throughClient(), inFollower()]) {
         for await (const result of part) {
           results.push(result)
           print(formatResults([result]))
@@ -122,7 +125,7 @@ async function* rates(
 ): AsyncGenerator<Result> {
   const callers = subjects.map((subject) => subject.start().caller)
   for (const workers of loads) {
-    for (const caller of callers) await caller.call('measure', newName(), workers, warmup)
+    for (const caller of callers) await caller.call('measure', newName(), workers, warmup, WARM_UP_JOBS)
     const measured = subjects.map((): Rates[] => [])
     for (let run = 0; run < runs; run++) {
       for (const [i, caller] of callers.entries())
