@@ -224,7 +224,8 @@ export class ServerConnection {
     handler.write(this.#writer, id)
     if (this.#isFlushing) return
     this.#isFlushing = true
-    queueMicrotask(() => {
+    // A promise costs less than `queueMicrotask`.
+    void Promise.resolve().then(() => {
       this.#isFlushing = false
       this.#flush()
     })

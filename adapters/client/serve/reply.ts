@@ -87,6 +87,7 @@ export class ProposalCallback<R> implements SubmitObserver<R> {
 /** A result of coordination has the events of topics that the client may not watch. Only servers need them. */
 function withoutTopics<R>(result: R): R {
   if (typeof result !== 'object' || result === null || !('value' in result)) return result
+  if (!('changes' in result || 'troubles' in result)) return result
   const others = Object.entries(result).filter(([key]) => key !== 'changes' && key !== 'troubles')
   return Object.fromEntries(others) as R
 }
