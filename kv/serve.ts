@@ -7,7 +7,8 @@ import {
   Observable,
   of,
   Subscription,
-  share, switchMap,
+  share,
+  switchMap,
   takeUntil,
   type Observer,
 } from 'rxjs'
@@ -151,7 +152,11 @@ function run(options: ServeOptions, launch: Launch): Observable<ServerLine> {
 
 /** Starts all that a server has beside its node. Call it before the node starts. */
 function startServices(
-  parts: NodeParts & { readonly node: ServedNode; readonly watched: ServedNode; readonly monitor: Monitor },
+  parts: NodeParts & {
+    readonly node: ServedNode
+    readonly watched: ServedNode
+    readonly monitor: Monitor
+  },
   options: ServeOptions,
   { next, error }: Observer<LogLine>,
 ): Subscription {

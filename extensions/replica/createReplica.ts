@@ -85,14 +85,16 @@ export function createReplica<S, C, R, Q, A>(
     tap((output) => 'saved' in output && latest$.next(output)),
     filter((output) => 'type' in output),
   )
-  const withRules = (network: Transport): Transport => (outbound) =>
-    merge(
-      rules$,
-      outbound.pipe(
-        map((envelope) => routed(envelope, latest$.value)),
-        network,
-      ),
-    )
+  const withRules =
+    (network: Transport): Transport =>
+    (outbound) =>
+      merge(
+        rules$,
+        outbound.pipe(
+          map((envelope) => routed(envelope, latest$.value)),
+          network,
+        ),
+      )
   const onNotice = (notice: Notice): void => {
     const { code, cause } = notice
     if (code === 'node-failed' && cause instanceof DiskLost) world.noteLoss(cause)

@@ -123,7 +123,10 @@ function createTransport(options: ServeOptions, peers: Peers, parts?: NodeParts)
     ...(secret !== undefined && { secret }),
     ...(tls !== undefined && { tls }),
   })
-  const addressing = ownWrapper(transport, (inner) => (outbound) => outbound.pipe(map(withPeerAddress()), inner))
+  const addressing = ownWrapper(
+    transport,
+    (inner) => (outbound) => outbound.pipe(map(withPeerAddress()), inner),
+  )
   return guarded(addressing, parts)
 }
 

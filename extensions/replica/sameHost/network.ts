@@ -29,7 +29,9 @@ export function loopbackNetwork(
   const protectedOptions = tls === undefined ? { ...options, secret } : options
   const { probe, createTransport } = overTcp(protectedOptions, id, `${HOST}:0`, undefined)
   const port$ = new ReplaySubject<number>(1)
-  const notingPort = (inner: Transport): Transport => (outbound) =>
+  const notingPort =
+    (inner: Transport): Transport =>
+    (outbound) =>
       inner(outbound).pipe(
         tap((it) => {
           if ('code' in it && it.code === 'listening') port$.next(Number(/\d+$/.exec(it.message)))

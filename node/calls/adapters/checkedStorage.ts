@@ -15,7 +15,11 @@ import { subscribedOnce } from './subscribedOnce.ts'
 export function checkedStorage(given: Storage): Storage {
   const bare = bareOf(given)
   // An earlier start may have written the data through an operator.
-  if (bare !== undefined) return pipe(bare, map((it) => (it.type === 'saved' ? it : readable(it))))
+  if (bare !== undefined)
+    return pipe(
+      bare,
+      map((it) => (it.type === 'saved' ? it : readable(it))),
+    )
   const checked: Storage = (requests) =>
     defer(() => {
       const answers = new ChunkAnswers()

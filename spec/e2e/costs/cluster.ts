@@ -1,5 +1,5 @@
 // Three servers in one process, with files and TCP. Prints as JSON what each kind of call costs all of them together.
-import { createHook } from 'node:async_hooks'
+import { createHook, executionAsyncResource } from 'node:async_hooks'
 import fs from 'node:fs'
 import { Session } from 'node:inspector/promises'
 import { Socket } from 'node:net'
@@ -13,7 +13,10 @@ import { coordinate, coordination, serveCoordination } from 'rxraft/coordination
 import { file } from 'rxraft/storage/file'
 import { tcp } from 'rxraft/transport/tcp'
 
-export type Costs = Record<'messages' | 'fileWrites' | 'wakeUps' | 'timers' | 'steps' | 'calls', number>
+export type Costs = Record<
+  'messages' | 'fileWrites' | 'wakeUps' | 'timers' | 'steps' | 'calls',
+  number
+>
 
 const [directory, clientPort, ...ports] = process.argv.slice(2)
 const SAMPLES = 21
@@ -28,7 +31,11 @@ await profiler.post('Profiler.startPreciseCoverage', { callCount: true })
 let counted = { messages: 0, wakeUps: 0, timers: 0 }
 
 createHook({
-  init: (_, type) => void (counted.timers += Number(type === 'Timeout' || type === 'Immediate')),
+  init(_, type) {
+    if (type !== 'Timeout' && type !== 'Immediate') return
+    // A timer that sets itself again belongs to no call.
+    if (executionAsyncResource().constructor.name !== 'Timeout') counted.timers++
+  },
 }).enable()
 
 // A client and its server write each frame by itself.

@@ -6,13 +6,37 @@ import { temporaryDirectories } from '../../adapters/storage/directories.ts'
 import type { Costs } from './cluster.ts'
 
 /**
- * What a call on a follower may cost three servers together. Each bound is a tenth above the count, rounded down, for the order
+ * What a call on a follower, or of a client, may cost the three servers and the client together.
+ * Each bound is a tenth above the count, rounded down, for the order
  * of answers that takes the most steps. A change that needs more raises its number here, and says why in its commit.
  */
 const BOUNDS: Record<string, Costs> = {
-  'one write': { messages: 8, fileWrites: 9, wakeUps: 3, steps: 14, calls: 6_300 },
-  '256 writes at once': { messages: 8, fileWrites: 9, wakeUps: 3, steps: 14, calls: 95_600 },
-  'one job': { messages: 17, fileWrites: 19, wakeUps: 6, steps: 28, calls: 19_000 },
+  'one write': { messages: 8, fileWrites: 9, wakeUps: 3, timers: 1, steps: 14, calls: 5_480 },
+  '256 writes at once': {
+    messages: 8,
+    fileWrites: 9,
+    wakeUps: 3,
+    timers: 1,
+    steps: 14,
+    calls: 95_600,
+  },
+  'one job': { messages: 17, fileWrites: 19, wakeUps: 6, timers: 3, steps: 28, calls: 16_750 },
+  "a client's write": {
+    messages: 8,
+    fileWrites: 9,
+    wakeUps: 3,
+    timers: 3,
+    steps: 14,
+    calls: 6_150,
+  },
+  "a client's job": {
+    messages: 17,
+    fileWrites: 19,
+    wakeUps: 6,
+    timers: 7,
+    steps: 28,
+    calls: 20_300,
+  },
 }
 
 const directory = temporaryDirectories()

@@ -10,7 +10,12 @@ export type Rates = Readonly<Record<'added' | 'added in bulk' | 'worked' | 'both
 
 export interface Application {
   /** Goes on until both the time has passed and `minJobs` jobs are done. */
-  readonly measure: (name: string, workers: number, seconds: number, minJobs?: number) => Promise<Rates>
+  readonly measure: (
+    name: string,
+    workers: number,
+    seconds: number,
+    minJobs?: number,
+  ) => Promise<Rates>
   readonly add: (name: string) => Promise<void>
   /** Resolves when this process has the claim, which it never gives back. A firing is due at `second` of a minute. */
   readonly hold: (claim: Claim, name: string, second: number) => Promise<void>
@@ -24,7 +29,12 @@ const JOBS_PER_WORKER = 20
 const target = JSON.parse(process.argv[2]!) as Target
 
 /** Adds jobs with one call each, adds as many in bulk, and works on all of them. */
-async function measure(name: string, workers: number, seconds: number, minJobs = 0): Promise<Rates> {
+async function measure(
+  name: string,
+  workers: number,
+  seconds: number,
+  minJobs = 0,
+): Promise<Rates> {
   const queue = await openQueue(target, name)
   const values = new Array<object>(workers).fill(VALUE)
   const repeat = async (add: () => Promise<unknown>) => {

@@ -27,7 +27,7 @@ export async function client(directory: string): Promise<MeasuredStore> {
   }
   const warmUp = async (): Promise<void> => {
     for (const [traffic, calls] of WARM_UP)
-      for (let done = 0; done < calls; ) done += (await measure(traffic, 1)).rate
+      for (let done = 0; done < calls;) done += (await measure(traffic, 1)).rate
   }
   try {
     await store.leader()

@@ -32,8 +32,12 @@ export const storeSuite = (
       const [fresh] = await measureInTurns(contenders, [ONE_WRITER], 1, seconds)
       for (const contender of contenders) await contender.warmUp?.()
       const all = await measureInTurns(contenders, traffics(effort), runs, seconds)
-      const found = [...report(suite.name, fresh!, ', fresh'), ...all.flatMap((it) => report(suite.name, it))]
-      if (ours.length > 0) print('All cases but "fresh" follow a warm-up, which ends with thousands of single writes.')
+      const found = [
+        ...report(suite.name, fresh!, ', fresh'),
+        ...all.flatMap((it) => report(suite.name, it)),
+      ]
+      if (ours.length > 0)
+        print('All cases but "fresh" follow a warm-up, which ends with thousands of single writes.')
       print(formatResults(found))
       return found
     } finally {

@@ -94,12 +94,18 @@ export const jobs: Suite = {
         stops.push(() => cluster.stop())
         const subjects = [subjectOf('rxraft', cluster.address), ...rivals]
         yield* rates(subjects, effort, isOneAtATime ? [1] : WORKERS)
-if (!isOneAtATime) {        yield* takeovers(subjects, cluster, effort)
-        print('Not measured: by default, pg-boss frees the job of a dead worker after 15 minutes.')}
+        if (!isOneAtATime) {
+          yield* takeovers(subjects, cluster, effort)
+          print(
+            'Not measured: by default, pg-boss frees the job of a dead worker after 15 minutes.',
+          )
+        }
         // Its heartbeats would take time from the next cluster.
         await cluster.stop()
       }
-      print(`Each rate follows a warm-up with the same load, of at least ${WARM_UP_JOBS} jobs and ${effort.warmup} s.`)
+      print(
+        `Each rate follows a warm-up with the same load, of at least ${WARM_UP_JOBS} jobs and ${effort.warmup} s.`,
+      )
       const results: Result[] = []
       for (const part of [throughClient(), inFollower()]) {
         for await (const result of part) {
@@ -125,7 +131,8 @@ async function* rates(
 ): AsyncGenerator<Result> {
   const callers = subjects.map((subject) => subject.start().caller)
   for (const workers of loads) {
-    for (const caller of callers) await caller.call('measure', newName(), workers, warmup, WARM_UP_JOBS)
+    for (const caller of callers)
+      await caller.call('measure', newName(), workers, warmup, WARM_UP_JOBS)
     const measured = subjects.map((): Rates[] => [])
     for (let run = 0; run < runs; run++) {
       for (const [i, caller] of callers.entries())
