@@ -1,4 +1,5 @@
-import type { RequestHandler, ServerConnection } from './serverConnection.ts'
+import type { RequestHandler } from './connectionTypes.ts'
+import type { ServerConnection } from './serverConnection.ts'
 
 /** Keeps a watch open on every server, without reading its events. */
 export class Announcement {

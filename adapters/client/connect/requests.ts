@@ -14,7 +14,7 @@ import { CONSISTENCY, REQUEST } from '../protocol/codes.ts'
 import { InvalidRequest, ResultLost, ServerError } from '../protocol/errors.ts'
 import type { FrameWriter } from '../protocol/frameWriter.ts'
 import type { CallTimeout } from './callTimeouts.ts'
-import type { RequestHandler } from './serverConnection.ts'
+import type { RequestHandler } from './connectionTypes.ts'
 import type { ClientSession } from './session.ts'
 
 /** `queued`: it waits to be sent. `sent`: an answer may come. `idle`: the router does not have it. */

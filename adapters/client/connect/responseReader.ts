@@ -6,7 +6,7 @@ import { IDENTITY, RESPONSE } from '../protocol/codes.ts'
 import { decodeError } from '../protocol/errorCodec.ts'
 import { isAboutThisServer } from '../protocol/errors.ts'
 import { decodeGreeting, GREETING, type Capabilities } from '../protocol/greeting.ts'
-import type { Codecs, LeaderInfo, RequestHandler } from './serverConnection.ts'
+import type { Codecs, LeaderInfo, RequestHandler } from './connectionTypes.ts'
 
 /** Notified of what a server says about itself. */
 interface ServerObserver {

@@ -1,5 +1,6 @@
 import type { SchedulerLike, Subscription } from 'rxjs'
-import type { LeaderInfo, ServerConnection } from './serverConnection.ts'
+import type { LeaderInfo } from './connectionTypes.ts'
+import type { ServerConnection } from './serverConnection.ts'
 
 /**
  * Milliseconds that a client waits for its connection to the leader, before it uses a follower. That leader may be dead,

@@ -9,12 +9,8 @@ import type { Endpoint } from './endpoint.ts'
 import { pageEvents } from './pageEvents.ts'
 import { Redial } from './redial.ts'
 import { latestLeader, RouteChoice } from './routeChoice.ts'
-import {
-  ServerConnection,
-  type Codecs,
-  type ConnectionOwner,
-  type RequestHandler,
-} from './serverConnection.ts'
+import type { Codecs, RequestHandler } from './connectionTypes.ts'
+import { ServerConnection, type ConnectionOwner } from './serverConnection.ts'
 
 export interface ServerPoolOptions {
   readonly servers: readonly Endpoint[]

@@ -1,6 +1,6 @@
 import type { Index, Term } from '../../../lib/protocol/types.ts'
 import { SessionWindow } from '../../../lib/protocol/requests/sessionWindow.ts'
-import type { SessionHeader } from './serverConnection.ts'
+import type { SessionHeader } from './connectionTypes.ts'
 
 /**
  * Commands without a known result in one session, at most. Beyond that, the oldest that nobody waits for
