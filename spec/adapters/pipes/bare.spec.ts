@@ -5,10 +5,12 @@ import { tcp } from 'rxraft/transport/tcp'
 import { expect, it } from 'vitest'
 import { wrapTransport } from '../../../extensions/replica/wrapTransport.ts'
 import { bareOf, ownWrapper } from '../../../lib/contracts/bare.ts'
+import { pack, unpack } from '../../../lib/protocol/batch.ts'
 import { sum } from '../../docs/remedies/servers.ts'
 import { temporaryDirectories } from '../storage/directories.ts'
 
 const directory = temporaryDirectories()
+const inverted = (entry: Uint8Array): Uint8Array => entry.map((byte) => ~byte)
 const piped = (inner: Transport): Transport => pipe(inner, map(identity))
 
 it.each<[string, 'with' | 'without', (own: Transport) => Transport]>([
@@ -27,7 +29,7 @@ it('`file()` alone refuses a log that was written through an operator', async ()
   const nodeOn = (storage: Storage) => raft({ id: 'a', machine: sum, storage, log: false })
   const encode = (request: DiskRequest): DiskRequest => {
     if (request.type !== 'save') return request
-    const batches = request.batches.map((it) => ({ ...it, bytes: it.bytes.map((byte) => ~byte) }))
+    const batches = request.batches.map((it) => ({ ...it, bytes: pack(unpack(it).map(inverted)) }))
     return { ...request, batches }
   }
   const writer = nodeOn(pipe(map(encode), file(path)))
@@ -38,5 +40,5 @@ it('`file()` alone refuses a log that was written through an operator', async ()
   const reader = nodeOn(file(path))
   const end = lastValueFrom(reader.role$)
   reader.connect()
-  await expect(end).rejects.toThrow('bytes are not the packed entries')
+  await expect(end).rejects.toThrow('bytes are no list of members')
 })
