@@ -1,16 +1,14 @@
-import { identity, lastValueFrom, map, pipe } from 'rxjs'
+import { identity, map, pipe } from 'rxjs'
 import { raft, type DiskRequest, type Storage, type Transport } from 'rxraft'
 import { file } from 'rxraft/storage/file'
 import { tcp } from 'rxraft/transport/tcp'
 import { expect, it } from 'vitest'
 import { wrapTransport } from '../../../extensions/replica/wrapTransport.ts'
 import { bareOf, ownWrapper } from '../../../lib/contracts/bare.ts'
-import { pack, unpack } from '../../../lib/protocol/batch.ts'
 import { sum } from '../../docs/remedies/servers.ts'
 import { temporaryDirectories } from '../storage/directories.ts'
 
 const directory = temporaryDirectories()
-const inverted = (entry: Uint8Array): Uint8Array => entry.map((byte) => ~byte)
 const piped = (inner: Transport): Transport => pipe(inner, map(identity))
 
 it.each<[string, 'with' | 'without', (own: Transport) => Transport]>([
@@ -24,21 +22,20 @@ it.each<[string, 'with' | 'without', (own: Transport) => Transport]>([
   expect(bareOf(transport) === undefined ? 'with' : 'without').toBe(checks)
 })
 
-it('`file()` alone refuses a log that was written through an operator', async () => {
+it('`file()` alone refuses a log that an operator has spoiled', async () => {
   const path = directory()
   const nodeOn = (storage: Storage) => raft({ id: 'a', machine: sum, storage, log: false })
-  const encode = (request: DiskRequest): DiskRequest => {
+  const spoil = (request: DiskRequest): DiskRequest => {
     if (request.type !== 'save') return request
-    const batches = request.batches.map((it) => ({ ...it, bytes: pack(unpack(it).map(inverted)) }))
+    const batches = request.batches.map((it) => ({ ...it, kind: 'members' as const }))
     return { ...request, batches }
   }
-  const writer = nodeOn(pipe(map(encode), file(path)))
+  const writer = nodeOn(pipe(map(spoil), file(path)))
   writer.connect()
   await writer.apply(1)
   await writer.stop()
 
   const reader = nodeOn(file(path))
-  const end = lastValueFrom(reader.role$)
   reader.connect()
-  await expect(end).rejects.toThrow('bytes are no list of members')
+  await expect(reader.ready()).rejects.toThrow('bytes are no list of members')
 })
