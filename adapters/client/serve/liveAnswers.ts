@@ -39,15 +39,17 @@ export function liveAnswers<C, R, Q, A>(
   )
   const hideFailure = hideFailureOf<A>(node)
   // One subscriber takes all three sources, because `switchMap` and `takeUntil` would keep four more for each live query.
-  return (query) =>
+  const follow = (query: Q) =>
     new Observable<A>((subscriber) => {
       const answers$ = defer(() => innerOf(node, 'liveQuery')(query, FOR_CLIENT as never))
+      const begin = () => answers$.subscribe(subscriber)
       behind$.subscribe(subscriber)
       return confirmed$.pipe(first()).subscribe({
-        next: () => answers$.subscribe(subscriber),
+        next: begin,
         error: (error: unknown) => subscriber.error(error),
       })
-    }).pipe(hideFailure)
+    })
+  return (query) => follow(query).pipe(hideFailure)
 }
 
 /** The latest answer to a live query that this server has answered before. It needs no quorum, which may have stopped. */
