@@ -9,7 +9,6 @@ export interface Address {
 const FORM = /^(?:\[([^\]]+)\]|([^:[\]\s]+)):(\d{1,5})$/
 
 const loopback = new BlockList()
-loopback.addSubnet('127.0.0.0', 8)
 loopback.addSubnet('::ffff:127.0.0.0', 104, 'ipv6')
 loopback.addAddress('::1', 'ipv6')
 
@@ -30,7 +29,7 @@ export function parseAddress(option: string, text: unknown, lowestPort: number):
 export function isLoopback({ host }: Address): boolean {
   const version = isIP(host)
   if (version === 0) return host.toLowerCase() === 'localhost'
-  return loopback.check(host, version === 6 ? 'ipv6' : 'ipv4')
+  return version === 4 ? host.startsWith('127.') : loopback.check(host, 'ipv6')
 }
 
 /** `HOST:PORT`, with an IPv6 address in brackets. */

@@ -8,8 +8,16 @@ const MAX_PENDING_PER_HOST = 32
 export class HandshakeLimiter {
   readonly #pending = new Map<unknown, { readonly socket: Socket; readonly host: unknown }>()
   readonly #perHost = new Map<unknown, number>()
+  readonly #waiting = new Map<Socket, () => void>()
 
   constructor(private readonly who: keyof typeof MAX_PENDING) {}
+
+  /** Calls `begin` once fewer than the most handshakes run, in the order of arrival. */
+  whenFree(socket: Socket, begin: () => void): void {
+    this.#waiting.set(socket, begin)
+    socket.on('close', () => this.#waiting.delete(socket))
+    this.#beginNext()
+  }
 
   /** Counts a new connection. Returns false if there are too many. One without a `host` counts only in the total. */
   tryAcquire(socket: Socket, host: string | undefined): boolean {
@@ -36,6 +44,8 @@ export class HandshakeLimiter {
 
   /** Closes all connections with unfinished handshakes. */
   clear(): void {
+    for (const socket of this.#waiting.keys()) socket.destroy()
+    this.#waiting.clear()
     for (const { socket } of this.#pending.values()) socket.destroy()
   }
 
@@ -45,6 +55,15 @@ export class HandshakeLimiter {
     const count = this.#perHost.get(host)! - 1
     if (count > 0) this.#perHost.set(host, count)
     else this.#perHost.delete(host)
+    this.#beginNext()
+  }
+
+  #beginNext(): void {
+    for (const [socket, begin] of this.#waiting) {
+      if (this.#pending.size >= MAX_PENDING[this.who]) return
+      this.#waiting.delete(socket)
+      if (!socket.destroyed) begin()
+    }
   }
 }
 

@@ -16,7 +16,9 @@ const MAX_BYTES = 255
 
 /** Four texts, each after its length. */
 export function encodeHello(hello: Hello): Uint8Array {
-  return Uint8Array.from(FIELDS.flatMap((name) => encodeText(hello[name])))
+  return new Uint8Array(
+    FIELDS.reduce<number[]>((all, name) => all.concat(encodeText(hello[name])), []),
+  )
 }
 
 /** UTF-8 of up to 255 bytes, after its length in one byte. */

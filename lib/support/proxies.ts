@@ -65,6 +65,7 @@ const familyOf = (address = '') =>
 function inSubnets(subnets: readonly string[]): (address?: string) => boolean {
   const expected = "true, or a list of IP addresses and subnets, such as ['10.0.0.0/8']"
   if (!Array.isArray(subnets)) throw new ConfigError('trustProxy', subnets, expected)
+  if (subnets.length === 0) return () => false
   const list = new (net().BlockList)()
   for (const subnet of subnets) {
     const [, address = '', bits] = /^([^/]+)(?:\/(\d+))?$/.exec(String(subnet)) ?? []

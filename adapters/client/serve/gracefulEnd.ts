@@ -19,6 +19,7 @@ import {
 import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
 import { CHECK_TIMEOUT } from './checks.ts'
+import type { Pacer } from './pacer.ts'
 
 const POLL_MS = 10
 
@@ -48,6 +49,7 @@ export class Endings {
   constructor(
     private readonly clients: ReadonlySet<Ending>,
     private readonly scheduler: SchedulerLike,
+    private readonly pacer: Pacer,
   ) {}
 
   get isClosing(): boolean {
@@ -83,7 +85,10 @@ export class Endings {
   }
 
   #end(clients: readonly Ending[], timeout: number): Observable<never> {
-    return from(clients).pipe(mergeMap((it) => endGracefully(it, timeout, this.scheduler)))
+    return from(clients).pipe(
+      this.pacer.inTurn(),
+      mergeMap((it) => endGracefully(it, timeout, this.scheduler)),
+    )
   }
 }
 

@@ -101,7 +101,7 @@ function run<C, R, Q, A>(
   }
   const handlers = new Set<ClientHandler<C, R, Q, A>>()
   const pacer = new Pacer()
-  const endings = new Endings(handlers, scheduler)
+  const endings = new Endings(handlers, scheduler, pacer)
   let isOutvoted = false
   const admit = (hello: Hello): void =>
     admitClient(hello, config, { clients: handlers.size, isOutvoted, isClosing: endings.isClosing })

@@ -138,17 +138,12 @@ function upgradeToWebSocket(
     maxPayload: MESSAGE_BYTES,
     handleProtocols: () => SUBPROTOCOL,
   })
-  return ({ request, socket, head }) =>
+  return (upgrade) =>
     new Observable((subscriber) => {
-      const sayFull = (text: string): void => {
-        if (!offers(request, READS_CODES)) return rejectUpgrade(socket, 503, text)
-        server.handleUpgrade(request, socket, head, (webSocket) => {
-          webSocket.addEventListener('error', () => undefined)
-          webSocket.send(refusalFrame(text, 'accept-failed'))
-          webSocket.close(1000)
-          // No limit counts this socket, so do not wait for the client.
-          socket.end(() => socket.destroy())
-        })
+      const { request, socket, head } = upgrade
+      const refuse = (refusal: ClientRefusal): void => {
+        sayFull(server, upgrade, refusal.message)
+        subscriber.error(refusal)
       }
       if (!offers(request, SUBPROTOCOL)) {
         rejectUpgrade(socket, 400, `this server speaks the subprotocol ${SUBPROTOCOL}`)
@@ -159,26 +154,37 @@ function upgradeToWebSocket(
         return subscriber.complete()
       }
       if (!mayStay()) {
-        sayFull('too many connections')
+        sayFull(server, upgrade, 'too many connections')
         return subscriber.complete()
       }
-      if (!limiter.tryAcquire(socket, proxies.visitorOf(request))) {
-        sayFull('too many unfinished handshakes')
-        return subscriber.error(new ClientRefusal('full', 'too many unfinished handshakes'))
-      }
       const onAccepted = holdConnection(socket, request)
-      if (onAccepted === undefined) {
-        const refusal = noRoomToConnect()
-        sayFull(refusal.message)
-        return subscriber.error(refusal)
-      }
+      if (onAccepted === undefined) return refuse(noRoomToConnect())
       subscriber.add(fromEvent(socket, 'close').subscribe(() => subscriber.complete()))
-      server.handleUpgrade(request, socket, head, (webSocket) => {
-        answerPings(webSocket, socket)
-        subscriber.next({ stream: new WebSocketStream(webSocket, scheduler, socket), onAccepted })
-        subscriber.complete()
+      limiter.whenFree(socket, () => {
+        if (!limiter.tryAcquire(socket, proxies.visitorOf(request)))
+          return refuse(new ClientRefusal('full', 'too many unfinished handshakes'))
+        server.handleUpgrade(request, socket, head, (webSocket) => {
+          answerPings(webSocket, socket)
+          subscriber.next({ stream: new WebSocketStream(webSocket, scheduler, socket), onAccepted })
+          subscriber.complete()
+        })
       })
     })
+}
+
+function sayFull(
+  server: InstanceType<WebSocketServerConstructor>,
+  { request, socket, head }: Upgrade,
+  text: string,
+): void {
+  if (!offers(request, READS_CODES)) return rejectUpgrade(socket, 503, text)
+  server.handleUpgrade(request, socket, head, (webSocket) => {
+    webSocket.addEventListener('error', () => undefined)
+    webSocket.send(refusalFrame(text, 'accept-failed'))
+    webSocket.close(1000)
+    // No limit counts this socket, so do not wait for the client.
+    socket.end(() => socket.destroy())
+  })
 }
 
 /** A listener within the handshake would keep all of that in memory. */
