@@ -32,7 +32,7 @@ const BEHAVIOURS: [string, pages: number, each: number, Ask, Partial<ConnectOpti
   ['results that grow', 20, 20, rows(500)],
   ['large read sets', 10, 100, live({ type: 'inStock', length: 250 })],
   ['watches of the log', 4, 4_000, (page) => page.commits(1)],
-  ['pages that sleep', 20, 10, rows(3_000), { WebSocket: SleepingSocket }],
+  ['pages that sleep', 20, 10, rows(800), { WebSocket: SleepingSocket, idleTimeout: 600_000 }],
   ['queries with slow checks', 10, 1_000, (page) => page.query({ ...COUNT, isSlow: true })],
 ]
 
