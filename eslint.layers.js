@@ -44,7 +44,7 @@ const CLIENT_VALUES = [
   ...['./lib/protocol/support/sequenceMap.ts', './lib/protocol/requests/sessionWindow.ts'],
   ...['./lib/support/attempt.ts', './lib/support/linkDelay.ts', './lib/support/relayed.ts'],
   ...['./lib/support/deadlines.ts', './lib/support/monotonic.ts', './lib/support/onlyReads.ts'],
-  ...['./lib/support/printable.ts', './lib/support/proxies.ts'],
+  ...['./lib/support/printable.ts', './lib/support/proxies.ts', './lib/support/clientMemory.ts'],
   ...['./lib/support/answerOf.ts', './lib/boundary/boundary.ts', './lib/boundary/operatorRows.ts'],
 ]
 

@@ -87,18 +87,8 @@ function run<C, R, Q, A>(
   const answersTo = pipe(liveAnswers(node, scheduler), entrance.counting<A>('liveQueries'))
   const signs = new WeakMap<object, SignsOfLife>()
   const role = new ServerRole(node, options, scheduler)
-  const batch = batchPerTurn()
-  const listener = {
-    node,
-    options,
-    maxFrameBytes,
-    role,
-    entrance,
-    checks,
-    budget,
-    answersTo,
-    batch,
-  }
+  const services = { role, entrance, checks, budget, answersTo, batch: batchPerTurn() }
+  const listener = { node, options, maxFrameBytes, ...services }
   const handlers = new Set<ClientHandler<C, R, Q, A>>()
   const pacer = new Pacer()
   const endings = new Endings(handlers, scheduler, pacer)
@@ -107,9 +97,8 @@ function run<C, R, Q, A>(
     admitClient(hello, config, { clients: handlers.size, isOutvoted, isClosing: endings.isClosing })
   const serve = ({ connection, name, certificate, address, request }: Arrival): void => {
     connection.setFrameLimit(config.maxFrameBytes)
-    const memory = new RequestMemory()
     const caller = { token: request && tokenOf(request), request, certificate, address }
-    const handler = new ClientHandler(connection, listener, memory, caller, name)
+    const handler = new ClientHandler(connection, listener, new RequestMemory(), caller, name)
     const detector = new HangUpDetector(request?.socket ?? connection.socket, scheduler)
     handler.onPing = (head) => detector.onPing(head)
     handlers.add(handler)
@@ -132,10 +121,8 @@ function run<C, R, Q, A>(
   const error = (cause: unknown): void => subscriber.error(cause)
   const onRole = (change: RoleChange): void => {
     if (change === 'witness') endings.endAll()
-    else
-      pacer.forEach(handlers, (it) =>
-        change === 'leader' ? it.sendLeader() : it.abandonRequests(),
-      )
+    else if (change === 'leader') pacer.forEach(handlers, (it) => it.sendLeader())
+    else pacer.forEach(handlers, (it) => it.abandonRequests())
   }
   const isNeeded = (): boolean => [...handlers].some(({ hasRequests }) => hasRequests)
   subscriber.add(role.track(isNeeded).subscribe({ next: onRole, error: () => undefined }))
