@@ -85,16 +85,6 @@ export function createReplica<S, C, R, Q, A>(
     tap((output) => 'saved' in output && latest$.next(output)),
     filter((output) => 'type' in output),
   )
-  const withRules =
-    (network: Transport): Transport =>
-    (outbound) =>
-      merge(
-        rules$,
-        outbound.pipe(
-          map((envelope) => routed(envelope, latest$.value)),
-          network,
-        ),
-      )
   const onNotice = (notice: Notice): void => {
     const { code, cause } = notice
     if (code === 'node-failed' && cause instanceof DiskLost) world.noteLoss(cause)
@@ -110,7 +100,7 @@ export function createReplica<S, C, R, Q, A>(
       filter((members) => members !== undefined),
       take(1),
     ),
-    transport: ownWrapper(transport, withRules),
+    transport: ownWrapper(transport, withRules(rules$, latest$)),
     log: typeof log === 'function' || log === false ? onNotice : log,
   })
   // What the rules see of a failure has not reached the application.
@@ -168,3 +158,16 @@ function routed(envelope: Envelope, state: ReplicaState | undefined): Envelope {
   const address = found && peerAddress(found)
   return address === undefined || address === envelope.address ? envelope : { ...envelope, address }
 }
+
+/** Runs the rules as long as the transport, and sends each message to the address that they know. */
+const withRules =
+  (rules$: Observable<Notice>, latest$: BehaviorSubject<ReplicaState | undefined>) =>
+  (network: Transport): Transport =>
+  (outbound) =>
+    merge(
+      rules$,
+      outbound.pipe(
+        map((envelope) => routed(envelope, latest$.value)),
+        network,
+      ),
+    )

@@ -87,14 +87,18 @@ export function responseReader(
     }
   }
 
-  return (body) => {
-    const items = new ByteReader(body)
-    while (!items.isAtEnd) {
-      const fault = read(items.u8(), items.u32(), items)
-      if (fault !== undefined) return malformed(fault)
-    }
-    return items.isBroken ? malformed('an item is incomplete') : undefined
+  return (body) => readEach(new ByteReader(body), read)
+}
+
+function readEach(
+  items: ByteReader,
+  read: (code: number, id: number, items: ByteReader) => string | void,
+): Malformed | undefined {
+  while (!items.isAtEnd) {
+    const fault = read(items.u8(), items.u32(), items)
+    if (fault !== undefined) return malformed(fault)
   }
+  return items.isBroken ? malformed('an item is incomplete') : undefined
 }
 
 function readValue(items: ByteReader, decode: ReturnType<typeof rangeDecoder>): unknown {
