@@ -1,6 +1,6 @@
 // A subscriber misses a firing while the cluster is silent, but not while it answers for other schedules.
 
-import { filter, NEVER, timer, type Observable } from 'rxjs'
+import { filter, map, NEVER, take, timer, type Observable } from 'rxjs'
 import { MAX_SKEW, RULES } from '../protocol.ts'
 import type { Link } from './link.ts'
 import type { Timetable } from './timetable.ts'
@@ -48,7 +48,7 @@ export class Lateness {
   }
 
   /** Emits if a firing is missed while its command waits for the cluster. */
-  whenMissed(due: number): Observable<unknown> {
+  whenMissed(due: number): Observable<undefined> {
     const { link, timetable } = this
     const silence = Math.max(MIN_SILENCE, timetable.missedAfter)
     const sentAt = link.scheduler.now()
@@ -56,6 +56,8 @@ export class Lateness {
     return timer(MIN_SILENCE, CHECK_INTERVAL, link.scheduler).pipe(
       filter(() => link.scheduler.now() - Math.max(sentAt, answeredAt.get(link) ?? 0) >= silence),
       filter(() => timetable.wantedFrom(due, link.clock.now()) !== due),
+      take(1),
+      map(() => undefined),
     )
   }
 }

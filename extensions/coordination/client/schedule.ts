@@ -1,6 +1,5 @@
 import {
   concat,
-  defaultIfEmpty,
   defer,
   EMPTY,
   exhaustMap,
@@ -13,6 +12,7 @@ import {
   mergeMap,
   NEVER,
   of,
+  raceWith,
   repeat,
   Subject,
   takeUntil,
@@ -264,8 +264,7 @@ function commandsOf(link: Link, name: string, timetable: Timetable, jobs: Firing
     )
     return link.deliver({ type: 'fire', ...fieldsAt(due), ...firing }).pipe(
       tap(() => lateness.onAnswer()),
-      takeUntil(lateness.whenMissed(due)),
-      defaultIfEmpty(undefined),
+      raceWith(lateness.whenMissed(due)),
       mergeMap((result) => {
         // This waits until the cluster is back, and says which times are left.
         if (result === undefined) return register({ isDefence: true })
