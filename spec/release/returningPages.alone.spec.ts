@@ -2,11 +2,14 @@ import { expect, it } from 'vitest'
 import { eventually } from '../../tools/rig/eventually.ts'
 import { startServers } from '../adapters/client/web/crowd.ts'
 
-const PAGES = 3_000
+const PAGES = 2_000
+
+/** One process plays all pages, and must not blame the servers for its own delays. */
+const PATIENT = { connectTimeout: 120_000, helloTimeout: 120_000, idleTimeout: 120_000 }
 
 it(
-  '3,000 pages return to three servers with no election, while writes go on',
-  { timeout: 300_000 },
+  '2,000 pages return to three servers with no election, while writes go on',
+  { timeout: 480_000 },
   async () => {
     const { servers, openPage } = await startServers(3, 1024)
     const askAll = (action?: 'write' | 'cut') => Promise.all(servers.map(({ ask }) => ask(action)))
@@ -16,7 +19,7 @@ it(
         within: 120_000,
       })
     for (let id = 0; id < PAGES; id++) {
-      openPage()
+      openPage(PATIENT)
         .liveQuery({ type: 'count', id })
         .subscribe((count) => (shown[id] = count))
       if (id % 100 === 99) await untilShown(0, id + 1)

@@ -5,6 +5,9 @@ import type { ServerConnection } from './serverConnection.ts'
 /** A page waits one to two times this many ms for its server, before it dials another. Most elections are over sooner. */
 const PATIENCE_MS = 1_000
 
+/** The same for a handshake. It may wait in a crowd, which further dials would multiply. */
+const DIAL_MS = 2_500
+
 /** Chooses the servers to dial: for a page that only watches, one at random, and further ones until one can serve. */
 export class DialChoice {
   readonly dialled = new Set<ServerConnection>()
@@ -28,9 +31,10 @@ export class DialChoice {
       return
     }
     const dialAny = (): void => this.#dial(spare[Math.floor(random() * spare.length)] ?? spare[0]!)
+    const ms = dialled.some(({ isOpen }) => isOpen) ? PATIENCE_MS : DIAL_MS
     if (this.needsAll) this.#dial(spare[0]!)
     else if (dialled.every(({ isDown }) => isDown)) dialAny()
-    else this.#timer ??= scheduler.schedule(dialAny, PATIENCE_MS * (1 + random()))
+    else this.#timer ??= scheduler.schedule(dialAny, ms * (1 + random()))
   }
 
   stop(): void {
