@@ -183,7 +183,8 @@ function createAdding<T>(context: QueueContext, producer: Producer): Adding<T> {
       check.name(schedule, 'name')
       const job = newJob(link, value, { ...options, runAt: undefined })
       const timetable = new Timetable(expression, options)
-      const jobs = { queue: name, jobOf: () => job }
+      // Released programs rely on a job for each firing, also if their workers run only at night.
+      const jobs = { queue: name, jobOf: () => job, keepsAll: options.missed === undefined }
       const fullName = `${name}:${schedule}`
       return firings(link, fullName, timetable, jobs).pipe(
         untilAborted(options.signal),

@@ -145,6 +145,8 @@ export function createSchedule(
 interface FiringJobs {
   readonly queue: string
   readonly unlessBusy?: boolean
+  /** Whether a job that was added runs however late. */
+  readonly keepsAll?: boolean
   readonly jobOf: (due: Date) => NewJob
   /** Called once the cluster has a firing, whichever subscriber has got it. */
   readonly onDue?: (due: number) => void
@@ -256,7 +258,7 @@ function commandsOf(link: Link, name: string, timetable: Timetable, jobs: Firing
       hasWaited: false,
       ...flags,
       unlessBusy: jobs?.unlessBusy === true,
-      timing: { missed, missedAfter },
+      timing: { missed: jobs?.keepsAll === true ? 'all' : missed, missedAfter },
       at: link.clock.now(),
     }
     const again$ = timer(CHALLENGE_TIMEOUT, link.scheduler).pipe(

@@ -141,15 +141,20 @@ describe('a cron job', () => {
     expect(seconds.slice(0, 5)).toEqual([0, 1, 2, 3, 4].map((i) => seconds[0]! + i))
   })
 
-  it('of a repeat that has ended runs its last firing, however late', () => {
+  it.each([
+    ['its last firing, with missed: once', { missed: 'once' }, [3]],
+    ['all its jobs, without missed', {}, [1, 2, 3]],
+  ] as const)('of a repeat that has ended runs %s, however late', (_, options, ids) => {
     const { a, pass } = createWorld()
-    const repeating = record(a.queue('q').repeat('x', '* * * * * *', 1, { missedAfter: 100 }))
+    const repeating = record(
+      a.queue('q').repeat('x', '* * * * * *', 1, { ...options, missedAfter: 100 }),
+    )
     pass(3000)
     repeating.stop()
     pass(3000)
     const { values } = record(a.queue('q').work(({ id }) => id))
     pass(100)
-    expect(values.map(({ result }) => result)).toEqual([3])
+    expect(values.map(({ result }) => result)).toEqual(ids)
   })
 })
 
