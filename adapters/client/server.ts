@@ -135,9 +135,7 @@ function acceptClients(
         // Only the hello tells whether the client can read this refusal.
         admit: (hello) => {
           admit(hello)
-          const onAccepted = holdConnection(accepted.socket)
-          if (onAccepted === undefined) throw noRoomToConnect()
-          onAccepted()
+          if (!holdConnection(accepted.socket)) throw noRoomToConnect()
         },
         pacer,
         authenticate: (connection) => identify(connection, accepted.socket, security),

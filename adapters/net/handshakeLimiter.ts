@@ -9,8 +9,11 @@ export class HandshakeLimiter {
   readonly #pending = new Map<unknown, { readonly socket: Socket; readonly host: unknown }>()
   readonly #perHost = new Map<unknown, number>()
   readonly #waiting = new Map<Socket, () => void>()
+  readonly #maxPending: number
 
-  constructor(private readonly who: keyof typeof MAX_PENDING) {}
+  constructor(who: keyof typeof MAX_PENDING, atMost = Infinity) {
+    this.#maxPending = Math.min(MAX_PENDING[who], atMost)
+  }
 
   /** Calls `begin` once fewer than the most handshakes run, in the order of arrival. */
   whenFree(socket: Socket, begin: () => void): void {
@@ -22,7 +25,7 @@ export class HandshakeLimiter {
   /** Counts a new connection. Returns false if there are too many. One without a `host` counts only in the total. */
   tryAcquire(socket: Socket, host: string | undefined): boolean {
     const count = this.#perHost.get(host) ?? 0
-    if (socket.destroyed || this.#pending.size >= MAX_PENDING[this.who]) return false
+    if (socket.destroyed || this.#pending.size >= this.#maxPending) return false
     if (host !== undefined && count >= MAX_PENDING_PER_HOST) return false
     const key = keyOf(socket)
     this.#pending.set(key, { socket, host })
@@ -60,7 +63,7 @@ export class HandshakeLimiter {
 
   #beginNext(): void {
     for (const [socket, begin] of this.#waiting) {
-      if (this.#pending.size >= MAX_PENDING[this.who]) return
+      if (this.#pending.size >= this.#maxPending) return
       this.#waiting.delete(socket)
       if (!socket.destroyed) begin()
     }

@@ -27,7 +27,8 @@ export class Redial {
     const open = configured.filter(({ isOpen }) => isOpen)
     const isBalanced =
       configured.length === 1 || new Set(open.map((it) => it.id)).size < open.length
-    if (all.some((it) => it.isOpen && this.troubleOf(it) === undefined)) {
+    // A full server looks good on each new connection, until it refuses again.
+    if (all.some((it) => it.isOpen && !it.hadNoRoom && this.troubleOf(it) === undefined)) {
       this.reason = undefined
       this.#attempts = 0
     } else if (open.length > 0 && isBalanced) return this.#leaveLater(configured)
@@ -48,6 +49,7 @@ export class Redial {
       this.#attempts++
       for (const server of servers) {
         const trouble = server.isOpen ? this.troubleOf(server) : undefined
+        server.hadNoRoom &&= trouble !== undefined
         if (trouble === undefined) continue
         this.reason = `${server.endpoint.name}: ${trouble}`
         server.leave(trouble)

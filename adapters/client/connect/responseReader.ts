@@ -32,7 +32,7 @@ export function responseReader(
 
   /** Returns the fault of a malformed response. */
   function read(code: number, id: number, items: ByteReader): string | void {
-    if (isResult(code)) server.setComplaint(undefined)
+    if (isResult(code) && id !== IDENTITY) server.setComplaint(undefined)
     switch (code) {
       case RESPONSE.applied: {
         const index = items.u53()

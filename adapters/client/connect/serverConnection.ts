@@ -49,6 +49,8 @@ export class ServerConnection {
   failure: ConnectionFailure | undefined
   /** Whether an attempt has failed since the connection was last open. */
   isDown = false
+  /** Whether this address has served nothing since it had no room for a stream. */
+  hadNoRoom = false
   /** What the server has said of itself in its latest response, if that was a refusal. */
   #complaint: string | undefined
   readonly #dialer: Dialer
@@ -288,13 +290,15 @@ export class ServerConnection {
 
   /** The server has no room for a stream. A client that it serves otherwise must not lose its place. */
   onNoRoom({ message }: RaftError): void {
-    if (this.#hasServed && this.#handlers.size > 0) this.owner.dialAll()
-    else this.#setComplaint(message)
+    if (this.#hasServed && this.#handlers.size > 0) return this.owner.dialAll()
+    this.hadNoRoom = true
+    this.#setComplaint(message)
   }
 
   #setComplaint(complaint: string | undefined): void {
     this.#hasServed ||= complaint === undefined
-    if (complaint === this.#complaint) return
+    if (complaint === this.#complaint && !this.hadNoRoom) return
+    this.hadNoRoom &&= complaint !== undefined
     this.#complaint = complaint
     this.owner.review()
   }

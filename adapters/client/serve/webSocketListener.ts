@@ -25,7 +25,7 @@ import { acceptClient, type AuthenticatedClient } from './clientHandshake.ts'
 import { createChallenge, toHex, type HmacAuth } from '../protocol/hmacAuth.ts'
 import { NEEDS_LEADER, READS_CODES, refusalFrame } from '../protocol/refusals.ts'
 import { ClientRefusal } from './clientRefusal.ts'
-import { holdConnection, noRoomToConnect } from './connectionMemory.ts'
+import { handshakesThatFit, holdConnection, noRoomToConnect } from './connectionMemory.ts'
 import { RequestChecks } from './requestChecks.ts'
 import type { Arrival, ConnectionHooks } from './serveConnections.ts'
 import type { ListenerConfig } from './listenerConfig.ts'
@@ -82,12 +82,12 @@ export function acceptWebSockets(
 ): OperatorFunction<Upgrade, Arrival> {
   return (upgrades$) =>
     new Observable((subscriber) => {
-      const limiter = new HandshakeLimiter('clients')
+      const limiter = new HandshakeLimiter('clients', handshakesThatFit())
       const accept = upgradeToWebSocket(options, limiter, hooks)
       const clients$ = upgrades$.pipe(
         mergeMap((upgrade) =>
           accept(upgrade).pipe(
-            concatMap(({ stream, onAccepted }) => {
+            concatMap((stream) => {
               const checks = new RequestChecks(hooks.reportCheck)
               return acceptClient(stream, id, options, {
                 authenticate: (it) => admitAndAuthenticate(it, upgrade, options, checks),
@@ -95,7 +95,7 @@ export function acceptWebSockets(
                 pacer: hooks.pacer,
                 readsCodes: offers(upgrade.request, READS_CODES),
                 checks,
-              }).pipe(tap(onAccepted))
+              })
             }),
             tap(limiter.releaseFor(upgrade.socket)),
             map((client) => ({
@@ -127,9 +127,7 @@ function upgradeToWebSocket(
   { WebSocketServer, scheduler, proxies, mayStay }: AcceptOptions,
   limiter: HandshakeLimiter,
   { role }: ConnectionHooks,
-): (
-  upgrade: Upgrade,
-) => Observable<{ readonly stream: WebSocketStream; readonly onAccepted: () => void }> {
+): (upgrade: Upgrade) => Observable<WebSocketStream> {
   const server = new WebSocketServer({
     noServer: true,
     clientTracking: false,
@@ -157,15 +155,14 @@ function upgradeToWebSocket(
         sayFull(server, upgrade, 'too many connections')
         return subscriber.complete()
       }
-      const onAccepted = holdConnection(socket, request)
-      if (onAccepted === undefined) return refuse(noRoomToConnect())
+      if (!holdConnection(socket, request)) return refuse(noRoomToConnect())
       subscriber.add(fromEvent(socket, 'close').subscribe(() => subscriber.complete()))
       limiter.whenFree(socket, () => {
         if (!limiter.tryAcquire(socket, proxies.visitorOf(request)))
           return refuse(new ClientRefusal('full', 'too many unfinished handshakes'))
         server.handleUpgrade(request, socket, head, (webSocket) => {
           answerPings(webSocket, socket)
-          subscriber.next({ stream: new WebSocketStream(webSocket, scheduler, socket), onAccepted })
+          subscriber.next(new WebSocketStream(webSocket, scheduler, socket))
           subscriber.complete()
         })
       })

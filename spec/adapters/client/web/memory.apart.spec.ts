@@ -78,3 +78,37 @@ it('a heap of 2 GiB has room for 10,000 pages', async () => {
   for (const { used, limit } of [connections, streams])
     expect(10_000 * used).toBeLessThan(0.7 * limit)
 })
+
+it('a page without room stays offline, and dials ever less often', async () => {
+  const site = await open()
+  clientMemory().streams.limit = 0
+  const page = site.client()
+  const states: string[] = []
+  page.connection$.subscribe(({ state }) => states.at(-1) === state || states.push(state))
+  const seen = watch(page.liveQuery(COUNT).pipe(retry()))
+  await site.pass(40_000)
+  expect(states).toEqual(['connecting', 'connected', 'offline'])
+  expect(site.dials.length).toBeLessThan(12)
+  clientMemory().streams.limit = MIB
+  await site.until(() => seen.length > 0)
+  expect(states.at(-1)).toBe('connected')
+})
+
+it('a page that gives up its refused stream is connected again', async () => {
+  const site = await open()
+  clientMemory().streams.limit = 0
+  const page = site.client()
+  const states = watch(page.connection$)
+  const view = page.liveQuery(COUNT).subscribe()
+  await site.pass(3_000)
+  view.unsubscribe()
+  await site.pass(10_000)
+  expect(states.at(-1)).toEqual({ state: 'connected' })
+})
+
+it('a crowd that fits is not refused for the memory of its handshakes', async () => {
+  const site = await open()
+  const pages = Array.from({ length: 12 }, () => watch(site.client().liveQuery(COUNT)))
+  await site.until(() => pages.every((seen) => seen.length > 0))
+  expect(site.dials).toHaveLength(12)
+})
