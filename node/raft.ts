@@ -157,7 +157,9 @@ function assemble<S, C, R, Q, A>(
   )
   const boundary: Boundary = createBoundary(core, settings, isRefusing)
   const work = new Work(core, notices, scheduler, boundary)
+  const askedLevels = new Set<number>()
   return {
+    askedLevels,
     settings,
     adapters,
     driver,
@@ -176,7 +178,10 @@ function assemble<S, C, R, Q, A>(
         ...peers,
         askMachine: createAskMachine(core, driver, settings.turnScheduler),
         report: (code, message) => notices.report(code, message),
-        level: () => (uses(settings.protocol, 'rulesByLevel') ? driver.facts().seal : 0),
+        level: () =>
+          uses(settings.protocol, 'rulesByLevel')
+            ? driver.facts().seal
+            : Math.min(driver.facts().seal, Math.max(0, ...askedLevels)),
         restoredAt: () => restoreBefore(core.state.term),
         maxCommandBytes: settings.maxCommandBytes,
         openSession: (owner) => createSession(core, limits, settings.proposeTimeout, owner),
@@ -261,7 +266,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     change: (plan) => observeChange(core.changes, state$, plan),
     history: (from, limit) => markedHistory(core.state, codec, driver.facts(), from, limit),
     upgrade: upgradeAfter(),
-    seal: createSeal(core, () => driver.facts().seal, scheduler),
+    seal: createSeal(core, () => driver.facts().seal, scheduler, parts.askedLevels),
     verify: createVerify(core, settings),
     repair: createRepair(
       core,

@@ -51,7 +51,7 @@ export interface NodeTools {
   report(code: string, message: string): void
   /** When the cluster was restored from a backup, in ms since 1970. Each election since then adds about 1 ms. */
   restoredAt(): number | undefined
-  /** The level of `seal` that this server has applied. 0 in a marble test, where no extension may act on it. */
+  /** The level of `seal` that this server has applied. In a marble test, at most the level that its own `seal` was called with. */
   level(): number
   /** The option of that name. */
   readonly maxCommandBytes: number

@@ -2,7 +2,7 @@ import type { PartContext } from 'rxraft'
 import { checkCommand, command03, command05, command06 } from '../checks.ts'
 import { RULES, type Command, type CommandType, type Result, type ResultOf } from '../protocol.ts'
 import { loseJob, releaseJob, setProgress } from './attempts.ts'
-import { noteBusy, pause } from './attendance.ts'
+import { noteBlocked, noteBusy, pause } from './attendance.ts'
 import { changeAll, deleteQueue } from './bulk.ts'
 import { noteHeap } from './heap.ts'
 import { releaseRemoved } from './jobs.ts'
@@ -45,7 +45,9 @@ export function applyCommand(
   else if (tx.hasFourthRules) command06(command, 'command')
   else if (tx.hasThirdRules) command05(command, 'command')
   else if (isCurrent) command03(command, 'command')
-  return tx.finish(applyRule(tx, isCurrent ? command : asVersion02(command)))
+  const value = applyRule(tx, isCurrent ? command : asVersion02(command))
+  for (const { before, draft } of tx.openQueues()) noteBlocked(tx, before, draft)
+  return tx.finish(value)
 }
 
 const applyRule = <T extends CommandType>(tx: Transaction, command: Command<T>): ResultOf<T> =>

@@ -22,11 +22,14 @@ const serverTime = ({ clock: { wall = 0 } }: Transaction, { lastDue = 0 }: Queue
 const outagesWith = ({ outages = [], lastId }: QueueRow, outage: Outage) =>
   withOutage(outages, { ...outage, lastId })
 
-/** `Infinity` while a job runs, or the workers may wait for their limit. */
+const isBlocked = ({ blocked, waiting, running }: QueueRow): boolean =>
+  blocked > 0 && waiting + running === 0
+
+/** `Infinity` while a job runs, or the workers may wait for their limit or for a key. */
 function idleSince({ tables }: Transaction, queue: QueueRow): number {
-  const { name, running, askedAt = 0, busyUntil = 0 } = queue
-  const isBusy = running > 0 || tables.windows.get(['rate', name]) !== undefined
-  return isBusy ? Infinity : Math.max(askedAt, busyUntil)
+  const { name, running, askedAt = 0, busyUntil = 0, blockedUntil = 0 } = queue
+  const isBusy = running > 0 || isBlocked(queue) || tables.windows.get(['rate', name]) !== undefined
+  return isBusy ? Infinity : Math.max(askedAt, busyUntil, blockedUntil)
 }
 
 /** Includes the outage that still lasts at this time. */
@@ -63,7 +66,21 @@ export function noteAnswer(tx: Transaction, queue: QueueRow, wantsMore: boolean)
 /** An attempt, or the window of a limit, has ended without a request. */
 export function noteBusy(tx: Transaction, name: string): void {
   const queue = tx.hasFifthRules ? tx.tables.queues.get([name]) : undefined
-  if (queue && isTracked(tx, queue)) tx.queue(name).busyUntil = tx.clock.wall ?? 0
+  if (queue && isTracked(tx, queue)) tx.queue(name).busyUntil = serverTime(tx, queue)
+}
+
+/** An idle worker is silent while no job can start, so that silence proves no outage. Call it at the end of a command. */
+export function noteBlocked(tx: Transaction, before: QueueRow, queue: QueueRow): void {
+  if (!isTracked(tx, queue)) return
+  const { askedAt, lastDue } = queue
+  const knowsTime =
+    askedAt !== before.askedAt ||
+    lastDue !== before.lastDue ||
+    tx.clock.wall !== tx.counters.clock.wall
+  if (isBlocked(before) || isBlocked(queue)) queue.blockedUntil = Infinity
+  // A firing of this very command comes after that span.
+  if (queue.blockedUntil === Infinity && knowsTime && !isBlocked(queue))
+    queue.blockedUntil = serverTime(tx, queue) - 1
 }
 
 const isTickGap = ({ from, to }: Outage): boolean => to - from > MAX_TICK_GAP

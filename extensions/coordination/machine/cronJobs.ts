@@ -38,10 +38,17 @@ function cronOf({ name, due, next, add, timing }: Fire, firedAt: number): JobRow
   // With `once`, a job gives way when the next firing is missed too.
   const decisive = { skip: due, once: next, all: undefined }[missed]
   if (decisive === undefined) return undefined
-  const lateFrom = Math.max(decisive, firedAt) + (add!.job.delay ?? 0)
+  const { delay = 0 } = add!.job
+  const lateFrom = Math.max(decisive, firedAt) + delay
   // The worker of `run` brings that firing along, but `repeat` may have ended.
   const mayBeLast = missed === 'once' && add!.queue !== queueOfRuns(name)
-  return { schedule: name, lateFrom, missedAfter, ...(mayBeLast && { unlessLast: due }) }
+  return {
+    schedule: name,
+    due: due + delay,
+    lateFrom,
+    missedAfter,
+    ...(mayBeLast && { unlessLast: due }),
+  }
 }
 
 /** With `overlap: 'skip'`, drops a firing that has not begun. Returns false if the new one is dropped. */
@@ -55,7 +62,13 @@ function makeWay(tx: Transaction, queue: QueueRow, { name, due, at = due, timing
   }
   const job = earlier.find(({ attempt }) => attempt === 0)
   if (job === undefined || timing!.missed === 'all') return true
-  const isLate = hasWaited(outagesAt(tx, queue, at), job.id, job.addedAt ?? 0, timing!.missedAfter)
+  const { id, addedAt = 0 } = job
+  const isLate = hasWaited(
+    outagesAt(tx, queue, at),
+    { id, due: addedAt },
+    addedAt,
+    timing!.missedAfter,
+  )
   replaceJob(tx, queue, job, undefined)
   countDropped(tx, name, queue, isLate ? 'missed' : 'replaced')
   return true
@@ -68,8 +81,8 @@ export function admitCronJob(
   { id, attempt, cron }: JobRow,
 ): boolean {
   if (cron === undefined || attempt > 0) return true
-  const { schedule, lateFrom, missedAfter, unlessLast } = cron
-  if (!hasWaited(queue.outages ?? [], id, lateFrom, missedAfter)) return true
+  const { schedule, due, lateFrom, missedAfter, unlessLast } = cron
+  if (!hasWaited(queue.outages ?? [], { id, due }, lateFrom, missedAfter)) return true
   if (unlessLast !== undefined && (tx.tables.schedules.get([schedule])?.last ?? 0) <= unlessLast)
     return true
   countDropped(tx, schedule, queue, 'missed')

@@ -12,6 +12,8 @@ import type { Transaction } from './transaction.ts'
 /** A firing looks at this many earlier jobs of its schedule, or until it has found `MAX_OPEN`. */
 const MAX_EARLIER = 32
 const MAX_OPEN = 3
+/** An outage of this many ms also concerns the jobs that were due before it. */
+const LONG_OUTAGE = 3_600_000
 
 const NONE: DroppedFirings = { missed: 0, overlapped: 0, replaced: 0 }
 
@@ -29,8 +31,11 @@ export function withDropped(tx: Transaction, row: Row, why: keyof DroppedFirings
   return { ...row, dropped: addDropped(row.dropped, why, count) }
 }
 
-const isDroppable = ({ firing, attempt, isRequested }: JobRow): boolean =>
-  firing !== undefined && attempt === 0 && isRequested !== true
+const isDroppable = ({ firing, attempt, isRequested, isOvertaken }: JobRow): boolean =>
+  firing !== undefined && attempt === 0 && isRequested !== true && isOvertaken !== true
+
+export const isInTheWay = (job: JobRow | undefined): job is JobRow =>
+  isUnfinished(job) && job.isOvertaken !== true
 
 const firedAt = (job: JobRow): number => job.firedAt ?? job.addedAt!
 
@@ -48,25 +53,35 @@ export function openJobs(
   const jobs: JobRow[] = []
   for (const id of ids) {
     const job = tables.jobs.get([queue, id])
-    const isOpen = isUnfinished(job) && (row.timing.overlap === 'skip' || isDroppable(job))
+    const isOpen = isInTheWay(job) && (row.timing.overlap === 'skip' || isDroppable(job))
     if (isOpen && jobs.push(job) === MAX_OPEN) break
   }
   const from = jobs[0]?.id ?? ids[MAX_EARLIER - 1]
   return from === undefined ? { jobs } : { jobs, from }
 }
 
-/** Whether a job has waited in an outage for so many ms, from a time on. */
+/** Whether a job has waited in an outage for so many ms, from a time on. A backlog outlasts a short outage. */
 export const hasWaited = (
   outages: readonly QueueOutage[],
-  id: number,
+  { id, due }: { id: number; due: number },
   time: number,
   ms: number,
 ): boolean =>
-  outages.some(({ from, to, lastId }) => id <= lastId && to - Math.max(from, time) >= ms)
+  outages.some(
+    ({ from, to, lastId }) =>
+      id <= lastId && (due > from || to - from >= LONG_OUTAGE) && to - Math.max(from, time) >= ms,
+  )
 
 /** The same for `missedAfter`, and a job that has fired at this time. */
-const isLate = (outages: readonly QueueOutage[], row: Row, id: number, time: number): boolean =>
-  hasWaited(outages, id, time + (row.job.delay ?? 0), row.timing.missedAfter)
+function isLate(
+  outages: readonly QueueOutage[],
+  row: Row,
+  { id, firing }: JobRow,
+  time: number,
+): boolean {
+  const { delay = 0 } = row.job
+  return hasWaited(outages, { id, due: firing!.due + delay }, time + delay, row.timing.missedAfter)
+}
 
 function isMissed(
   { tables }: Transaction,
@@ -76,11 +91,11 @@ function isMissed(
   nextDue: number,
 ): boolean {
   const { queue, name, timing } = row
-  if (timing.missed === 'all' || !isLate(outages, row, job.id, firedAt(job))) return false
+  if (timing.missed === 'all' || !isLate(outages, row, job, firedAt(job))) return false
   if (timing.missed === 'skip') return true
   const [id] = tables.scheduledJobs.scan([queue, name], 1, [queue, name, job.id + 1])
   const due = id === undefined ? nextDue : tables.jobs.get([queue, id])!.firing!.due
-  return due > job.firing!.due && isLate(outages, row, job.id, due)
+  return due > job.firing!.due && isLate(outages, row, job, due)
 }
 
 interface Firing {
@@ -143,7 +158,7 @@ export function admit(
   const job = (earlier.length === MAX_OPEN && endOfPile(tx, row)) || waiting.at(-1)!
   const later = { value, firedAt: firing.firedAt, firing: { schedule: row.name, due } }
   replaceJob(tx, queue, job, { ...job, ...later })
-  const why = isLate(outages, row, job.id, job.addedAt!) ? 'missed' : 'replaced'
+  const why = isLate(outages, row, job, job.addedAt!) ? 'missed' : 'replaced'
   return {
     row: withDropped(tx, { ...row, last: Math.max(due, row.last ?? 0) }, why),
     needsJob: false,

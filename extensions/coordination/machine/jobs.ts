@@ -181,15 +181,21 @@ function publishChange(
   }
 }
 
-function trackKey(
+export const isInFirstDelay = ({ state, attempt }: JobRow): boolean =>
+  state === 'delayed' && attempt === 0
+
+export const holdsKey = (job: JobRow | undefined): boolean =>
+  isUnfinished(job) && !(job.isOvertaken === true && isInFirstDelay(job))
+
+export function trackKey(
   tx: Transaction,
   name: string,
   before: JobRow | undefined,
   after: JobRow | undefined,
 ): void {
   const { id, key } = (after ?? before)!
-  if (key === undefined || isUnfinished(before) === isUnfinished(after)) return
-  if (isUnfinished(after)) tx.tables.keyOrder.set([name, key, after.order], id)
+  if (key === undefined || holdsKey(before) === holdsKey(after)) return
+  if (holdsKey(after)) tx.tables.keyOrder.set([name, key, after!.order], id)
   else freeKey(tx, name, key, before!.order)
 }
 

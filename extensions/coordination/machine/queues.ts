@@ -10,7 +10,7 @@ import {
 } from '../protocol.ts'
 import { admitDelayed } from './firings.ts'
 import { isHidden, visibleJob } from './hidden.ts'
-import { changeOf, processOf, readyState, replaceJob } from './jobs.ts'
+import { changeOf, holdsKey, processOf, readyState, replaceJob } from './jobs.ts'
 import { assignOnce, idByOnce, releaseOnce } from './once.ts'
 import type { JobRow, QueueRow } from './tables.ts'
 import { dueJobs, setTimerAfter } from './timers.ts'
@@ -116,7 +116,8 @@ export function endDelay(tx: Transaction, name: string, id: number): void {
   const job = tx.tables.jobs.get([name, id])!
   if (!admitDelayed(tx, tx.queue(name), job)) return replaceJob(tx, tx.queue(name), job, undefined)
   const state = readyState(tx, name, id, job.key)
-  replaceJob(tx, tx.queue(name), job, { ...job, state, ...readyAt(tx) })
+  const order = holdsKey(job) ? job.order : ++tx.queue(name).lastOrder
+  replaceJob(tx, tx.queue(name), job, { ...job, state, order, ...readyAt(tx) })
 }
 
 /** A worker takes jobs faster than ticks end their delays. */

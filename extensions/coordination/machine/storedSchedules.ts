@@ -9,10 +9,10 @@ import {
   type ResultOf,
   type Timing,
 } from '../protocol.ts'
-import { admit, openJobs, withDropped } from './firings.ts'
+import { admit, isInTheWay, openJobs, withDropped } from './firings.ts'
 import { gapFrom, split, withGap } from './gaps.ts'
 import { costOf, fits, reserve } from './heap.ts'
-import { isUnfinished } from './jobs.ts'
+import { keyOf, overtake, startOvertaking } from './overtaking.ts'
 import { addJob } from './queues.ts'
 import { crowding, removeJobsOf } from './sweep.ts'
 import type { StoredScheduleRow as Row } from './tables.ts'
@@ -97,7 +97,7 @@ export function setSchedule(
     ...(tx.hasFifthRules && { cost: costOf({ name, timing, job }) }),
   }
   if (!fits(tx, old, row)) return null
-  replaceSchedule(tx, old, row)
+  replaceSchedule(tx, old, startOvertaking(tx, old, row))
   return true
 }
 
@@ -118,7 +118,7 @@ export function runSchedule(
   const old = tx.tables.storedSchedules.get([name, schedule])
   if (old === undefined) return undefined
   // Handlers take `due` as an idempotency key, so two runs in one millisecond must differ.
-  const row = withJob(tx, old, Math.max(at, (old.last ?? 0) + 1), at)
+  const row = withJob(tx, overtake(tx, old), Math.max(at, (old.last ?? 0) + 1), at)
   replaceSchedule(tx, old, row)
   const key = [name, row.lastJobId]
   if (tx.hasFifthRules) tx.tables.jobs.set(key, { ...tx.tables.jobs.get(key)!, isRequested: true })
@@ -139,7 +139,11 @@ export function advanceSchedules(
     let moved: Row = { ...old, after, next, ...used }
     if (tx.hasFifthRules)
       moved = withDropped(tx, withDropped(tx, moved, 'missed', missed), 'replaced', replaced)
-    replaceSchedule(tx, old, used === undefined ? moved : withFiring(tx, moved, after, at))
+    replaceSchedule(
+      tx,
+      old,
+      used === undefined ? moved : withFiring(tx, overtake(tx, moved), after, at),
+    )
     const { queue, name, firedUpTo } = old
     if (fires && used === undefined && firedUpTo > after + MAX_SKEW)
       usedUp = { queue, name, firedUpTo }
@@ -181,7 +185,7 @@ function withFiring(tx: Transaction, old: Row, due: number, at: number): Row {
 function withJob(tx: Transaction, row: Row, due: number, at: number): Row {
   const { queue, timing, lastJobId, openFrom = lastJobId } = row
   if (timing.overlap !== 'skip') return withNewJob(tx, row, { due, at }, openFrom || undefined)
-  if (isUnfinished(tx.tables.jobs.get([queue, lastJobId]))) return row
+  if (isInTheWay(tx.tables.jobs.get([queue, lastJobId]))) return row
   // The latest job may have been dropped at the end of its delay.
   const open = tx.hasFifthRules ? openJobs(tx, row).jobs.at(-1) : undefined
   return open ? { ...row, lastJobId: open.id } : withNewJob(tx, row, { due, at })
@@ -193,9 +197,9 @@ function withNewJob(
   { due, at, firedAt = at }: { due: number; at: number; firedAt?: number },
   openFrom?: number,
 ): Row {
-  const { queue, name, timing } = row
-  // The key also keeps a job apart from a removed one, and from that of a deleted schedule.
-  const job = timing.overlap === 'allow' ? row.job : { key: `schedule:${name}`, ...row.job }
+  const { queue, name } = row
+  const key = keyOf(row)
+  const job = key === undefined ? row.job : { key, ...row.job }
   const crowd = tx.hasFifthRules ? crowding(tx, row) : undefined
   const delay = (job.delay ?? 0) - (at - firedAt)
   const lastJobId = addJob(tx, tx.queue(queue), { ...job, delay }, at, {

@@ -93,6 +93,8 @@ export interface StoredScheduleRow
   readonly lastJobId: number
   /** No job before this id matters to a later firing. Default: `lastJobId`. */
   readonly openFrom?: number
+  /** The ids among which jobs may still wait for a former delay, and are not yet marked. */
+  readonly overtakes?: readonly [from: number, to: number] | undefined
   /** The number of its jobs under the fifth rules. */
   readonly added?: number
   readonly isCrowded?: boolean
@@ -280,6 +282,8 @@ export interface QueueRow extends Record<StoredState, number> {
   isAwaited?: boolean
   /** When an attempt or a window last ended without a request. */
   busyUntil?: number
+  /** Until when jobs waited for their keys, and a worker had nothing to ask for. `Infinity` until that time is known. */
+  blockedUntil?: number
   pausedAt?: number | undefined
   /** The workers that were woken for the jobs which can start. */
   called?: readonly string[] | undefined
@@ -333,6 +337,8 @@ export interface JobRow {
   /** For a job of `repeat` or `schedule(…).run`. It is missed once an outage has lasted for `missedAfter` from `lateFrom` on. */
   readonly cron?: {
     readonly schedule: string
+    /** With its delay. */
+    readonly due: number
     readonly lateFrom: number
     readonly missedAfter: number
     /** It is missed only if the schedule has fired after this time. */
@@ -342,6 +348,8 @@ export interface JobRow {
   readonly firedAt?: number
   /** `runSchedule` has asked for it, so it is never dropped. */
   readonly isRequested?: boolean
+  /** It has a former delay of its schedule. It takes its key only after that, and is never dropped. */
+  readonly isOvertaken?: boolean
   /** It is in `scheduleCounts`. */
   readonly isCounted?: boolean
 }

@@ -72,6 +72,8 @@ export class Transaction {
   counters: Counters
   /** Jobs that this command has removed. */
   removedJobs = 0
+  /** Jobs that `overtake` has read in this command. */
+  overtakenJobs = 0
   #events: Map<string, QueueEvent[]> | undefined
   #troubles: Map<string, Trouble> | undefined
   #fence: number
@@ -127,6 +129,10 @@ export class Transaction {
     const draft = { ...before }
     this.#queues.set(name, { before, draft, wasAtLimit: freeSlots(this.tables, before) === 0 })
     return draft
+  }
+
+  openQueues(): Iterable<OpenQueue> {
+    return this.#queues.values()
   }
 
   deleteQueue({ name, lastOrder }: QueueRow): void {

@@ -36,6 +36,7 @@ function historyOf(seed: number) {
         delay: pick(0, 0, 3000, 9000, 13_000),
       },
       longRun: pick(1200, 12_500, 23_500),
+      isBackoff: false,
     })),
   )
   const asCron = (way: string) => (plan: (typeof plans)[number]) => ({
@@ -115,10 +116,13 @@ async function simulate({ outages, plans }: History, store: keyof typeof MACHINE
   const { clock, runUntil, crash, start } = serverOn(store)
   let shop = start()
   const runs = plans.map((): number[] => [])
-  const run = (i: number, due: number) => (
-    runs[i]!.push(due),
-    timer(lengthOf(plans[i]!, due), clock)
-  )
+  function run(i: number, due: number, attempt = 1) {
+    if (attempt > 1) return timer(0, clock)
+    runs[i]!.push(due)
+    if (plans[i]!.isBackoff && due % EPISODE === EVERY) throw new Error('once')
+    return timer(lengthOf(plans[i]!, due), clock)
+  }
+  const retries = (i: number) => ({ backoff: plans[i]!.longRun })
   const each = <T>(way: string, make: (i: number, options: Plan['options']) => T) =>
     plans.flatMap((plan, i) => (plan.way === way ? [make(i, plan.options)] : []))
   // A job of `repeat` does not know its time, but its queue has one id for each firing.
@@ -133,14 +137,16 @@ async function simulate({ outages, plans }: History, store: keyof typeof MACHINE
   const work = () =>
     record(
       merge(
-        shop.queue<number>('q').work(({ value, due }) => run(value, +due!), { concurrency: 99 }),
+        shop
+          .queue<number>('q')
+          .work(({ value, due, attempt }) => run(value, +due!, attempt), { concurrency: 99 }),
         ...each('repeat', (i) =>
           shop.queue(`${i}`).work(({ id }) => run(i, fired[i]![id - 1]!), { concurrency: 99 }),
         ),
         ...each('run', (i, { missed, missedAfter, overlap }) =>
           shop
             .schedule(`${i}`, CRON, { missed, missedAfter })
-            .run(({ due }) => run(i, +due), { overlap }),
+            .run(({ due, attempt }) => run(i, +due, attempt), { overlap, ...retries(i) }),
         ),
       ),
     )
@@ -149,7 +155,8 @@ async function simulate({ outages, plans }: History, store: keyof typeof MACHINE
   repeat()
   each(
     'stored',
-    (i, options) => void shop.queue('q').setSchedule(`${i}`, { every: EVERY }, i, options),
+    (i, options) =>
+      void shop.queue('q').setSchedule(`${i}`, { every: EVERY }, i, { ...options, ...retries(i) }),
   )
   for (const { kind, from, to } of outages) {
     await runUntil(from)
@@ -179,18 +186,32 @@ async function simulate({ outages, plans }: History, store: keyof typeof MACHINE
   })
 }
 
+/** The first run outlasts several firings, in its handler or in a backoff. Behind a handler, they meet an outage. */
+function backlogOf(seed: number): History {
+  const { outages, plans } = historyOf(seed)
+  const kind = seed % 4 < 2 ? 'workers' : 'pause'
+  const isBackoff = seed % 2 === 0
+  return {
+    outages: isBackoff ? [] : [{ ...outages[0]!, kind, to: outages[0]!.to + 20_000 }],
+    plans: plans
+      .filter(({ options }) => options.overlap === 'wait')
+      .map((plan) => ({ ...plan, longRun: 47_500, isBackoff })),
+  }
+}
+
 describe.each(['memory', 'SQLite'] as const)('with the state in %s', (store) => {
-  for (const seed of SEEDS)
-    it(
-      `the firings of the model run, and all others are counted: seed ${seed}`,
-      releaseUnless(seed === 1 && store === 'memory'),
-      async () => {
-        const history = historyOf(seed)
-        const seen = await simulate(history, store)
-        for (const [i, plan] of history.plans.entries())
-          expect(seen[i], JSON.stringify([plan, history.outages])).toEqual(
-            model(plan, history.outages),
-          )
-      },
-    )
+  for (const make of [historyOf, backlogOf])
+    for (const seed of SEEDS)
+      it(
+        `the firings of the model run, and all others are counted: ${make.name} seed ${seed}`,
+        releaseUnless(seed === 1 && store === 'memory'),
+        async () => {
+          const history = make(seed)
+          const seen = await simulate(history, store)
+          for (const [i, plan] of history.plans.entries())
+            expect(seen[i], JSON.stringify([plan, history.outages])).toEqual(
+              model(plan, history.outages),
+            )
+        },
+      )
 })

@@ -1,6 +1,7 @@
 import { latency } from 'rxraft/transport/memory'
 import { combine } from 'rxraft'
 import { coordinate, coordination, type StoredScheduleOptions } from 'rxraft/coordination'
+import { productionCluster } from 'rxraft/testing'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
 import { createWorld, record } from './world.ts'
@@ -104,6 +105,111 @@ describe('a firing', () => {
     pass(5000)
     expect(values.map(({ result }) => result)).toEqual(['begun 1', 'begun 3'])
   })
+})
+
+describe.each(['skip', 'once'] as const)(
+  'with missed: %s, a firing that waits for its key',
+  (missed) => {
+    it.each(['backoff', 'delay', 'removal', 'second worker'])(
+      'beside an idle worker runs: %s',
+      (kind) => {
+        const { a, b, scheduler } = createWorld({ isSlow: true })
+        const [queue, runs] = [a.queue('q'), [] as number[]]
+        const run = ({ due, attempt }: { due?: Date | undefined; attempt: number }) => {
+          if (due) runs.push(+due / 1000)
+          else if (kind === 'backoff' && attempt === 1) throw new Error('once')
+        }
+        const delay = { backoff: 0, removal: DAY }[kind] ?? 25_000
+        void queue.add(1, { key: 'k', delay, backoff: 25_000 })
+        void queue.setSchedule('x', { every: 5000 }, 1, {
+          ...STRICT,
+          missed,
+          key: 'k',
+          overlap: 'wait',
+        })
+        record(queue.work(run))
+        scheduler.runUntil(26_000)
+        if (kind === 'removal') void queue.remove(1)
+        if (kind === 'second worker') record(b.queue('q').work(run))
+        scheduler.runUntil(34_000)
+        expect(runs).toEqual([5, 10, 15, 20, 25, 30])
+      },
+    )
+
+    it('hides no outage from other schedules', () => {
+      const { a, scheduler } = createWorld()
+      const queue = a.queue('q')
+      void queue.add(1, { key: 'k', delay: DAY })
+      void queue.setSchedule('blocked', { every: 500 }, 1, { key: 'k' })
+      void queue.setSchedule('x', { every: 1000 }, 1, { ...STRICT, missed, overlap: 'wait' })
+      scheduler.runUntil(3500)
+      const { values } = record(queue.work(({ due }) => +due!))
+      scheduler.runUntil(3900)
+      expect(values.map(({ result }) => result)).toEqual(missed === 'once' ? [3000] : [])
+    })
+  },
+)
+
+describe.each(['set again', 'created again'])('a schedule that is %s without its delay', (how) => {
+  async function setUp(options: StoredScheduleOptions, delay: number, requests = 0) {
+    const world = createWorld()
+    const queue = world.a.queue<string>('q')
+    await world.settle(queue.setSchedule('x', { every: 1000 }, 'old', { ...options, delay }))
+    await world.settle(Promise.all(namesOf(requests).map(() => queue.runSchedule('x'))))
+    world.scheduler.runUntil(1300)
+    if (how === 'created again') await world.settle(queue.deleteSchedule('x'))
+    await world.settle(queue.setSchedule('x', { every: 1000 }, 'new', options))
+    const runs: string[] = []
+    const run = ({ value }: { value: string }) => (
+      runs.push(`${value} ${Math.floor(world.now() / 100)}`),
+      world.after(400)
+    )
+    record(queue.work(run, { concurrency: 9 }))
+    return { ...world, queue, runs }
+  }
+
+  it.each([
+    [{ overlap: 'skip' }, 34],
+    [{ overlap: 'wait' }, 34],
+    [{ overlap: 'allow' }, 32],
+    [{ key: 'k' }, 34],
+  ] as const)('runs on time, and keeps its delayed job: %j', async (options, time) => {
+    const { queue, scheduler, runs } = await setUp({ ...STRICT, ...options }, 2200)
+    void queue.runSchedule('x')
+    scheduler.runUntil(4500)
+    expect(runs).toEqual(['new 13', 'new 20', 'new 30', `old ${time}`, 'new 40'])
+  })
+
+  it('passes more jobs than one command has time for', async () => {
+    const { scheduler, runs } = await setUp({ overlap: 'wait' }, HOUR, 1100)
+    scheduler.runUntil(2500)
+    expect(runs).toEqual(['new 20'])
+  })
+})
+
+it.each([
+  ['keeps the rules of its released marbles', undefined, 4],
+  ['follows missed after seal(6) at its start', 0, 1],
+  ['follows missed after a later seal(6)', 1500, 1],
+])('productionCluster %s', (_, sealAt, runs) => {
+  const { clock: scheduler } = new VirtualCluster()
+  const servers = productionCluster(3, {
+    machine: combine(coordination),
+    scheduler,
+    turnScheduler: scheduler,
+    electionTimeout: [150, 300],
+    heartbeat: 50,
+  })
+  const running = servers.connect()
+  onTestFinished(() => running.unsubscribe())
+  const queue = coordinate(servers.node('b')).queue('q')
+  if (sealAt !== undefined)
+    scheduler.schedule(() => void servers.node('b').seal(6).subscribe(), sealAt)
+  void queue.setSchedule('x', { every: 2000 }, 1, { ...STRICT, overlap: 'wait' })
+  scheduler.runUntil(7500)
+  const { values } = record(queue.work(() => 1))
+  scheduler.runUntil(9500)
+  expect(values).toHaveLength(runs)
 })
 
 describe('a cron job', () => {
