@@ -59,7 +59,7 @@ function openLoop(submit: Submit, perSecond: number, meter: Meter): void {
       }
       for (let i = 0; i < perTick; i++) submit(command!, observer)
     }
-    setTimeout(tick, due - performance.now())
+    setTimeout(tick, Math.max(0, due - performance.now()))
   }
   tick()
 }

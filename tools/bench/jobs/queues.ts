@@ -34,9 +34,9 @@ export async function openQueue(target: Target, name: string): Promise<JobQueue>
   const load = createRequire(join(target.libraries, 'package.json'))
   switch (target.name) {
     case 'rxraft':
-      return rxraft(connectTo(target.address), name)
+      return rxraft((ownShop ??= connectTo(target.address).shop), name)
     case 'rxraft in a follower':
-      return rxraft({ shop: (ownShop ??= startNode(target.address)), close: noop }, name)
+      return rxraft((ownShop ??= startNode(target.address)), name)
     case 'BullMQ':
       return bullMq(load('bullmq') as BullMq, target.address, name)
     case 'pg-boss':
@@ -45,6 +45,7 @@ export async function openQueue(target: Target, name: string): Promise<JobQueue>
   }
 }
 
+/** A process keeps its client or node for all runs, as an application does. */
 let ownShop: Shop | undefined
 
 function startNode(config: string): Shop {
@@ -53,10 +54,7 @@ function startNode(config: string): Shop {
   return coordinate(node)
 }
 
-async function rxraft(
-  { shop, close }: { readonly shop: Shop; readonly close: JobQueue['close'] },
-  name: string,
-): Promise<JobQueue> {
+async function rxraft(shop: Shop, name: string): Promise<JobQueue> {
   const queue = shop.queue<object, void>(name)
   await queue.counts()
   return {
@@ -64,7 +62,7 @@ async function rxraft(
     addAll: (values) => queue.addAll(values.map((value) => ({ value }))),
     work: (concurrency, handle, onDone) =>
       void queue.work(handle, { concurrency }).subscribe(onDone),
-    close,
+    close: noop,
   }
 }
 
