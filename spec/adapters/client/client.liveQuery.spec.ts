@@ -135,13 +135,16 @@ it.each([
 })
 
 it('a slow client gets nothing until it asks for more, and then only the latest answer', async () => {
-  const { node, address } = await (await TestCluster.open('a')).leader()
+  const cluster = await TestCluster.open('a')
+  const { node, address } = await cluster.leader()
   const caller = await RawCaller.to(address)
   const { id } = await caller.ask('liveQuery', 'count')
   const answers = () => caller.responses.filter((it) => it.id === id).map(({ value }) => value)
-  const atNode = record(node.liveQuery('count'))
+  // Clients share a reader, so this one shows when the slow one's answer is ready.
+  const quick = record(cluster.client().liveQuery('count'))
+  await quick.shows(0)
   for (let i = 0; i < 50; i++) await node.apply(1)
-  await atNode.shows(50)
+  await quick.shows(50)
   caller.send('more', undefined, { id })
   await eventually(() => answers().length > 1)
   expect(answers()).toEqual([0, 50])
