@@ -31,7 +31,9 @@ export function callTimeouts(
   return (ofCall = {}) => {
     const { timeout: ms = ofClient } = ofCall
     if (ms === undefined) return byDefault
-    return { ms, deadlines: IS_DEFAULT_TIMEOUT in ofCall ? byDefault.deadlines : deadlines }
+    // Plain JavaScript may pass a number as the options.
+    const isDefault = IS_DEFAULT_TIMEOUT in Object(ofCall)
+    return { ms, deadlines: isDefault ? byDefault.deadlines : deadlines }
   }
 }
 
