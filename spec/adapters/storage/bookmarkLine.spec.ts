@@ -94,7 +94,10 @@ describe('a copy whose bookmark is ahead of its log is refused', () => {
     expect((await count(small(copy))).sum).toBe(2)
   })
 
-  it('by lmdb() too, which starts without the bookmark', async () => {
+  // Under wine, the installed package has only its binary for Linux.
+  const onPosix = it.skipIf(process.platform === 'win32')
+
+  onPosix('by lmdb() too, which starts without the bookmark', async () => {
     const { copy } = await copyInTwoPasses(lmdb)
     rmSync(join(copy, 'bookmark'))
     expect((await count(lmdb(copy))).sum).toBe(2)
