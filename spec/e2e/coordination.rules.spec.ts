@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { runInThisContext } from 'node:vm'
 import * as engine from 'rxraft'
 import { connect } from 'rxraft/client'
 import * as today from 'rxraft/coordination'
@@ -16,7 +17,8 @@ import { record } from '../extensions/coordination/world.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
 import { released } from '../../tools/rig/released.ts'
 import { Servers, whenReady } from './servers.ts'
-import { itSampled } from '../support/releaseTier.ts'
+import { blocksOf } from '../docs/blocks.ts'
+import { itSampled, RELEASE } from '../support/releaseTier.ts'
 
 const load02 = async <T>(source: string) =>
   (await import(pathToFileURL(await released(source, '0.2')).href)) as T
@@ -119,6 +121,28 @@ it('servers of version 0.2 are upgraded under old and new workers, and switch wi
       (await fetch(`${http}/coordination?consistency=stale`)).text()
     return new Set(await Promise.all([...servers.running.values()].map(read))).size === 1
   })
+})
+
+it('the steps of the manual seal a store that 0.6 began, also twice', RELEASE, async () => {
+  const program = await released('kv/cli.ts', '0.6')
+  const servers = await Servers.create()
+  onTestFinished(() => servers.close())
+  const start = (options = {}) => servers.start('a', { founders: ['a'], ...options })
+  for (const options of [{ program }, {}, { program }]) {
+    await whenReady(start(options))
+    await servers.stop('a', 'SIGTERM')
+  }
+  await whenReady(start())
+  const { code } = blocksOf('docs/operate/upgrades.md').find(({ marks }) => marks.includes('seal'))!
+  const steps = `async (coordinate, client) => { ${code} }`
+  const seal = runInThisContext(steps) as (...args: unknown[]) => Promise<void>
+  const client = clientOf(servers)
+  await seal(today.coordinate, client)
+  await seal(today.coordinate, client)
+  expect(await today.coordinate(client).queue('seal').jobs('waiting')).toEqual([])
+  await servers.stop('a', 'SIGTERM')
+  const rolledBack = start({ program })
+  await eventually(() => rolledBack.output().includes('the rules of a later rxraft'))
 })
 
 it('a full server names what fills it, refuses new names only, and lets its values go', async () => {
