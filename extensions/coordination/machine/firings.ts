@@ -7,6 +7,7 @@ import { isPiledUp, isWaiting } from './heap.ts'
 import { isHidden } from './hidden.ts'
 import { isUnfinished, replaceJob } from './jobs.ts'
 import type { JobRow, QueueOutage, QueueRow, StoredScheduleRow as Row } from './tables.ts'
+import { isOver } from './timers.ts'
 import type { Transaction } from './transaction.ts'
 
 /** A firing looks at this many earlier jobs of its schedule, or until it has found `MAX_OPEN`. */
@@ -129,6 +130,14 @@ function endOfPile({ tables }: Transaction, { queue, name }: Row): JobRow | unde
   return undefined
 }
 
+/** After an outage, a firing can come before the tick that ends an earlier delay. */
+function isInDelay(tx: Transaction, row: Row, job: JobRow, time: number): boolean {
+  if (job.state !== 'delayed' || isOver(tx, ['job', row.queue, job.id])) return false
+  const end = firedAt(job) + (row.job.delay ?? 0)
+  const hasEndedSinceTick = (tx.clock.wall ?? 0) < end && end <= time
+  return !hasEndedSinceTick
+}
+
 /** Settles a firing that could start now with the earlier jobs of its schedule. */
 export function admit(
   tx: Transaction,
@@ -143,7 +152,7 @@ export function admit(
     earlier.some((job) => overlaps(row.timing, time, readyAt, job))
   )
     return { row: withDropped(tx, row, 'overlapped'), needsJob: false }
-  const waiting = earlier.filter((job) => isDroppable(job) && job.state !== 'delayed')
+  const waiting = earlier.filter((job) => isDroppable(job) && !isInDelay(tx, row, job, readyAt))
   if (waiting.length === 0 || row.timing.missed === 'all') return { row, needsJob: true }
   const queue = tx.queue(row.queue)
   const outages = outagesAt(tx, queue, time)
@@ -157,7 +166,9 @@ export function admit(
   // The job keeps its place, or a long queue would never get to it.
   const job = (earlier.length === MAX_OPEN && endOfPile(tx, row)) || waiting.at(-1)!
   const later = { value, firedAt: firing.firedAt, firing: { schedule: row.name, due } }
-  replaceJob(tx, queue, job, { ...job, ...later })
+  // `replaceJob` would cancel the timer of a delay.
+  if (job.state === 'delayed') tx.tables.jobs.set([row.queue, job.id], { ...job, ...later })
+  else replaceJob(tx, queue, job, { ...job, ...later })
   const why = isLate(outages, row, job, job.addedAt!) ? 'missed' : 'replaced'
   return {
     row: withDropped(tx, { ...row, last: Math.max(due, row.last ?? 0) }, why),
