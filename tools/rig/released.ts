@@ -15,6 +15,7 @@ const COMMITS = {
   '0.4': '59fc775',
   '0.5': '2ad06f1',
   '0.6': '9463fa0',
+  '0.7': 'af877a9',
 } as const
 
 export type Release = keyof typeof COMMITS
