@@ -13,6 +13,7 @@ import { createAskMachine } from './calls/askMachine.ts'
 import { closableStorage } from './calls/closableStorage.ts'
 import { compareDaily } from './comparison/compareDaily.ts'
 import { createRepair } from './comparison/createRepair.ts'
+import { askMembers } from './versions/askMembers.ts'
 import { createSeal, sealWhenReady } from './versions/createSeal.ts'
 import { createVerify } from './comparison/createVerify.ts'
 import { markFailedUpgrades } from './versions/markFailedUpgrades.ts'
@@ -177,6 +178,7 @@ function assemble<S, C, R, Q, A>(
       {
         ...peers,
         askMachine: createAskMachine(core, driver, settings.turnScheduler),
+        askMembers: (timeout) => askMembers(core, timeout, scheduler),
         report: (code, message) => notices.report(code, message),
         level: () =>
           uses(settings.protocol, 'rulesByLevel')

@@ -39,6 +39,8 @@ function adviceFor(error: unknown): string | undefined {
   if (error instanceof ClientError && error.code === 'unreachable') {
     return "Start a server there, or name others with '--servers' or RXRAFT_SERVERS"
   }
+  if (error instanceof HttpError && error.code === 'upgrade-blocked')
+    return 'UpgradeBlocked: run this command again when the deploy is complete'
   const isLeaderless =
     error instanceof HttpError && error.status === 503 && LEADERLESS.includes(error.code)
   return isLeaderless ? 'Run `rxraft status` to see why' : undefined

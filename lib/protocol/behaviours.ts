@@ -67,6 +67,8 @@ const BEHAVIOURS = {
   pipedBookmarks: 'hasAllBehaviours',
   /** A repair warns if its storage cannot keep a backup. */
   unkeptStateNotices: 'hasAllBehaviours',
+  /** `upgrade` asks the members before it refuses a version, also if none is known to have newer code. */
+  versionsBeforeRefusal: 'hasAllBehaviours',
 } as const satisfies Record<string, keyof Switches>
 
 /** The only reader of these settings, so that the record above is complete. ESLint checks that. */

@@ -404,6 +404,7 @@ export interface RaftNode<C, R, Q = never, A = never, S = unknown> extends NodeS
    *
    * Waits until all voters have the code of that version. A learner without it stops with `UnknownVersion`.
    * Without a version, a server that has nothing to upgrade errors with `UpgradeBlocked` if a member has newer code.
+   * So does a server that lacks `version`, unless all members say that they lack it too: that is a `ConfigError`.
    *
    * Cold: each subscription asks once, and asking again is safe. Errors with `ConfigError`, `NotLeader`,
    * `UpgradeBlocked`, `UpgradeRefused`, and otherwise like `session`.

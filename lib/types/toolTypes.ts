@@ -32,6 +32,13 @@ export interface Peer {
   readonly sinceContact: Millis
 }
 
+/** What a member has said about its code. */
+export interface MemberCode {
+  readonly id: NodeId
+  /** The highest version of its machine, and the highest level of its release. `undefined` if it has not answered. */
+  readonly code: { readonly version: number; readonly level: number } | undefined
+}
+
 /** What a tool such as `rxraft/admin` needs to operate a node that it has not created. */
 export interface NodeTools {
   /** What the storage and the transport say about themselves. */
@@ -45,6 +52,8 @@ export interface NodeTools {
    * the code can do, never for data. A reducer answers at once, and a database once it is open. Cold.
    */
   askMachine(query: unknown): Observable<unknown>
+  /** Asks all members but witnesses about their code. Emits when all have answered, or after `timeout`. Cold. */
+  askMembers(timeout: Millis): Observable<readonly MemberCode[]>
   /** The listeners for clients keep these counts up to date. */
   readonly clients: ClientCounts
   /** Reports a notice to the option `log` and to `trace$`. */

@@ -18,6 +18,7 @@ export const createTools = (
   }: { readonly storage: Storage & Described; readonly transport: Transport & Described },
   {
     askMachine,
+    askMembers,
     connected,
     peer,
     report,
@@ -30,6 +31,7 @@ export const createTools = (
   }: Pick<
     NodeTools,
     | 'askMachine'
+    | 'askMembers'
     | 'connected'
     | 'peer'
     | 'report'
@@ -44,6 +46,7 @@ export const createTools = (
 ): NodeTools => ({
   describe: () => ({ ...storage.describe?.(), ...transport.describe?.() }),
   askMachine,
+  askMembers,
   connected,
   peer,
   report,

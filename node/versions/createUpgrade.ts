@@ -11,7 +11,6 @@ import {
 } from 'rxjs'
 import {
   CommandFailed,
-  ConfigError,
   NotLeader,
   RaftError,
   Timeout,
@@ -29,6 +28,7 @@ import { allows } from '../../lib/protocol/levels.ts'
 import type { CallContext } from '../comparison/calls.ts'
 import { askLeader } from './askLeader.ts'
 import { awaitMark } from './markPartVersions.ts'
+import { invalidVersion, refuseUnknownVersion } from './refuseUnknownVersion.ts'
 import { awaitCode, refuseOldCode, voters, whyUncommitted, type Awaited } from './versions.ts'
 import type { Core } from '../calls/core.ts'
 import type { MachineDriver } from '../machines/driver.ts'
@@ -54,16 +54,11 @@ export const createUpgrade =
     defer(() => {
       const known = machine.version ?? 0
       const version = wanted ?? known
-      if (!Number.isSafeInteger(version) || version < 0 || version > known) {
-        throw new ConfigError(
-          'version',
-          version,
-          `a whole number from 0 to ${known}, the version of this server's machine`,
-        )
-      }
+      if (!Number.isSafeInteger(version) || version < 0) throw invalidVersion(version, known)
       const asksLeader = (): boolean => core.isStarted && core.state.role.type !== 'leader'
       // A witness would never learn the result.
       if (asksLeader() && isStateless(core.state)) throw new NotLeader(leaderOf(core.state))
+      if (version > known) return refuseUnknownVersion(core, version, known, timeout, scheduler)
       const submit$ = defer(() => {
         const upgrade = upgradeTo(version, driver, core)
         if (!asksLeader()) return propose(core, upgrade, timeout)

@@ -9,6 +9,9 @@ import type { RequestContext } from './requestContext.ts'
 import { routesOf, type Routes } from './routes.ts'
 import { integerParam } from './parameters.ts'
 
+/** Milliseconds in which a running member answers. */
+const ANSWER_TIMEOUT = 1_000
+
 export const stateRoutes = (services: AskingServices): Routes =>
   routesOf(services, {
     '/snapshot': { POST: takeSnapshot },
@@ -69,6 +72,9 @@ async function upgrade(services: AskingServices, { body }: RequestContext): Prom
     Number.MAX_SAFE_INTEGER,
   )
   try {
+    // A server with new code names its version by itself only once it has replayed its log.
+    if (version === undefined && !isWitness(node))
+      await firstValueFrom(node.tools.askMembers(ANSWER_TIMEOUT))
     return json(200, { version: await firstValueFrom(node.upgrade(version)) })
   } catch (error) {
     // Clients would repeat a 503, and these need an operator.

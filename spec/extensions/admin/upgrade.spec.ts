@@ -49,3 +49,25 @@ it('rxraft upgrade without --to fails at a server with the old code', async () =
   const text = containing('the upgrade to version 1 changed nothing, because a has version 0')
   expect(await cli(await urlOf(a), 'upgrade')).toEqual({ code: 1, text })
 })
+
+it('rxraft upgrade --to says UpgradeBlocked at a voter and a witness with the old code', async () => {
+  const [members, net] = [[...'abc'], network()]
+  const storages = members.map(() => memory())
+  const start = (i: number, machine: typeof counter) => {
+    const own = { id: members[i]!, storage: storages[i]!, transport: net.join(members[i]!) }
+    const roles = { members, witnesses: ['c'], priorities: { a: 9 } }
+    return connected(raft({ ...own, ...roles, ...steadyTime, machine, log: false }))
+  }
+  const [a, b, c] = [start(0, counter), start(1, counter), start(2, counter)]
+  await firstValueFrom(c.leader$.pipe(filter((leader) => leader?.id === 'a')))
+  await b.stop()
+  await start(1, { ...counter, version: 1 } as typeof counter).ready()
+  for (const url of await Promise.all([a, c].map(urlOf))) {
+    for (const line of ['upgrade', 'upgrade --to 1']) {
+      const { code, text } = await cli(url, line)
+      expect([code, text]).toEqual([1, expect.stringMatching(/a has version 0.*\nUpgradeBlocked/)])
+    }
+    const text = containing('No member has a version above 1')
+    expect(await cli(url, 'upgrade --to 2')).toEqual({ code: 1, text })
+  }
+})
