@@ -105,6 +105,7 @@ async function clusterOf(release: Release, machine = counter) {
 it.each([
   ['no check', '0.5', {}],
   ['`allow`', '0.6', { allow: ALL }],
+  ['`allow`', '0.7', { allow: ALL }],
   [
     'the two functions for an upgrade',
     '0.5',
@@ -165,7 +166,7 @@ it('a live query says that servers of 0.5 lack it, and runs on the first upgrade
   expect(answers).toEqual([0, 1])
 })
 
-it.each(['0.5', '0.6'] as const)(
+it.each(['0.5', '0.6', '0.7'] as const)(
   'a client writes and acknowledges through a new follower of a leader of %s',
   async (release) => {
     const machine: typeof counter = {

@@ -12,6 +12,8 @@ describe.each([
   ['SQLite', '0.4'],
   ['a table', '0.6'],
   ['SQLite', '0.6'],
+  ['a table', '0.7'],
+  ['SQLite', '0.7'],
 ] as const)('%s with jobs, written by %s', (kind, release) => {
   /** One booking is in a snapshot, and one in the log behind it. */
   async function written() {

@@ -16,10 +16,12 @@ const blocks = documents()
 const tests = blocks.filter(({ code }) => code.includes(`from 'vitest'`))
 const isMarbles = ({ marks }: Block): boolean => marks.includes('marbles')
 
-/** Readers have copied these pictures, which have the default timing. */
-const RELEASED = ['testing.md', 'coordination/README.md'].map((page) =>
-  join(sourcesOf('0.4'), 'docs/guide', page),
-)
+/** Readers have copied these pictures. */
+const RELEASED = [
+  join(sourcesOf('0.4'), 'docs/guide/testing.md'),
+  join(sourcesOf('0.4'), 'docs/guide/coordination/README.md'),
+  join(sourcesOf('0.7'), 'docs/guide/testing.md'),
+]
 
 // The folder is in the project, so that `rxraft` resolves to the sources, and `vitest` to the running one.
 mkdirSync(resolve('coverage'), { recursive: true })
@@ -55,6 +57,7 @@ for (const [i, { code }] of tests.entries()) {
 it.each([
   ['today', '.'],
   ['0.4', sourcesOf('0.4')],
+  ['0.7', sourcesOf('0.7')],
 ])('the marble test of the tutorial of %s passes', async (_, root) => {
   const tutorial = blocksOf(join(root, 'docs/guide/getting-started.md'))
   const [machine, test] = ['machine.ts', 'machine.test.ts'].map(

@@ -9,12 +9,14 @@ import { replica } from 'rxraft/replica'
 export interface Settings {
   readonly kind: 'reducer' | 'table' | 'SQLite'
   readonly name: string
+  /** For the seal. */
+  readonly level: number
   readonly directory: string
   readonly discover: readonly string[]
   readonly listen: string
 }
 
-const { kind, name, ...place } = JSON.parse(process.argv[2]!) as Settings
+const { kind, name, level, ...place } = JSON.parse(process.argv[2]!) as Settings
 const tell = (what: string, value: unknown = true): void =>
   console.log(JSON.stringify([what, value]))
 
@@ -72,7 +74,7 @@ export async function takeOrders(inTable?: unknown): Promise<void> {
   for await (const line of createInterface(process.stdin)) {
     // The next release then starts from a snapshot and a log.
     if (line === 'leave') await node.promises.snapshot()
-    if (line === 'seal') tell('seal', await node.promises.seal(4).then(() => true))
+    if (line === 'seal') tell('seal', await node.promises.seal(level).then(() => true))
     if (line === 'verify') tell('verify', await node.promises.verify())
     if (line === 'seal' || line === 'verify') continue
     isOpen = false

@@ -4,6 +4,7 @@ import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
 import { expect, it } from 'vitest'
+import { LATEST_LEVEL } from '../../lib/protocol/levels.ts'
 import { freePorts } from '../../tools/rig/ports.ts'
 import { newDirectory } from '../extensions/replica/support.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
@@ -16,6 +17,7 @@ const PROGRAMS = {
   '620b42d': 'busyReplicaOf03.ts',
   '0.4': 'busyReplicaOf04.ts',
   '0.6': 'busyReplicaOf04.ts',
+  '0.7': 'busyReplicaOf04.ts',
 }
 type Release = keyof typeof PROGRAMS
 
@@ -45,7 +47,8 @@ async function shop(kind: Settings['kind'], from: Release) {
 
   function start(i: number, release: 'old' | 'new') {
     const [name, directory] = [`${release}${i}`, join(root, String(i))]
-    const settings: Settings = { kind, name, directory, discover, listen: discover[i]! }
+    const place = { directory, discover, listen: discover[i]! }
+    const settings: Settings = { kind, name, level: LATEST_LEVEL, ...place }
     const program = [join(root, `${release}.mjs`), JSON.stringify(settings)]
     const child = forTest(startNode(program, SHOW_ERRORS))
     createInterface(child.process.stdout!).on('line', (line) => {
@@ -119,6 +122,8 @@ it.each([
   ['0.4', 'SQLite'],
   ['0.6', 'table'],
   ['0.6', 'SQLite'],
+  ['0.7', 'table'],
+  ['0.7', 'SQLite'],
 ] as const)(
   'replicas of %s with jobs and a consumer upgrade under load, past two fingerprints at each step: %s',
   async (release, kind) => {

@@ -20,6 +20,9 @@ const COMMITS = {
 
 export type Release = keyof typeof COMMITS
 
+/** The release that specs and benchmarks compare this tree with. */
+export const LAST_RELEASE = '0.7' satisfies Release
+
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
 /** Modules bundled as CommonJS call `require`, which ES modules lack. */

@@ -20,6 +20,7 @@ const EARLIER = [
   releasedStates(),
   await codecOf('operators/codec.ts', '0.2'),
   await codecOf('lib/codec.ts', '0.5'),
+  await codecOf('lib/codec.ts', '0.7'),
 ]
 
 const bare = (fields: object = {}): object => Object.assign(Object.create(null) as object, fields)

@@ -34,7 +34,7 @@ const scriptOf = (name: string): string =>
   fileURLToPath(new URL(`../subjects/application/${name}.ts`, import.meta.url))
 
 /** What `writes` can run beside this tree. `thread` is this tree with its node in a worker thread. */
-export const RIVALS = ['0.5', '0.6', 'etcd', 'thread'] as const
+export const RIVALS = ['0.5', '0.6', '0.7', 'etcd', 'thread'] as const
 
 export type Rival = (typeof RIVALS)[number]
 

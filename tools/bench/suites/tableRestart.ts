@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { bundle } from '../../rig/bundle.ts'
 import { freePorts } from '../../rig/ports.ts'
-import { released } from '../../rig/released.ts'
+import { LAST_RELEASE, released } from '../../rig/released.ts'
 import { actAll, startAll } from '../harness/applications.ts'
 import { launch, type Environment, type Server } from '../harness/server.ts'
 import { formatResults } from '../report/format.ts'
@@ -25,11 +25,11 @@ const ROWS_PER_CHANGE = 100
 
 export const tableRestart: Suite = {
   name: 'table-restart',
-  about: 'time until a restarted server with a large table is ready, beside release 0.6',
+  about: `time until a restarted server with a large table is ready, beside release ${LAST_RELEASE}`,
   onlyNamed: true,
   run: async (effort, environment, print) => {
     const scripts = {
-      old: await released(fileURLToPath(SCRIPT), '0.6'),
+      old: await released(fileURLToPath(SCRIPT), LAST_RELEASE),
       new: await bundle(SCRIPT, environment.directory),
     }
     const { rows = 1_000_000 } = effort
@@ -40,7 +40,7 @@ export const tableRestart: Suite = {
         suite: 'table-restart',
         case: `${rows.toLocaleString('en')} rows, 1 of ${size}`,
         ...{ metric: 'ready', unit: 's', values: seconds.new },
-        baseline: { name: 'release 0.6', values: seconds.old },
+        baseline: { name: `release ${LAST_RELEASE}`, values: seconds.old },
         aim: { atMost: 1.2 },
       })
       print(formatResults([result]))

@@ -19,6 +19,7 @@ import type { Effort, Suite } from '../suite.ts'
 const AIMS: Readonly<Record<string, Aims>> = {
   '0.5': AIMS_AGAINST_RELEASES,
   '0.6': AIMS_AGAINST_RELEASES,
+  '0.7': AIMS_AGAINST_RELEASES,
   etcd: AIMS_AGAINST_ETCD,
 }
 
@@ -52,7 +53,7 @@ interface Lineup {
 
 export const writes: Suite = {
   name: 'writes',
-  about: 'writes and reads on three servers, beside the releases 0.5 and 0.6 and etcd',
+  about: 'writes and reads on three servers, beside the releases 0.6 and 0.7 and etcd',
   onlyNamed: true,
   run: async (effort, environment, print) => {
     const { rows = AIMED_ROWS, beside } = effort
