@@ -5,6 +5,7 @@ import {
   type Subscription,
   type TeardownLogic,
 } from 'rxjs'
+import type { Hold } from '../lib/boundary/hold.ts'
 import { yieldThen } from '../lib/boundary/yieldThen.ts'
 import { isRaftError } from '../lib/protocol/errors.ts'
 import { Fifo } from '../lib/protocol/support/fifo.ts'
@@ -22,6 +23,8 @@ export interface OrderedTask<T, U> {
   /** How long an error waits for each earlier result. Default: for ever. */
   readonly timeout?: Millis
   readonly scheduler?: SchedulerLike
+  /** A result that waits there keeps its slot, so that no more values begin than `concurrency` allows. */
+  readonly hold?: Hold | undefined
 }
 
 /** The subscription that a task works for. */
@@ -101,6 +104,11 @@ export class OrderedQueue<T, U> implements PullObserver, SlotObserver<T, U> {
   }
 
   onApplied(slot: OrderedSlot<T, U>): void {
+    const { hold } = this.#task
+    if (hold?.isOn) {
+      slot.isHeld = true
+      hold.pass(() => ((slot.isHeld = false), this.onReadable()), undefined)
+    }
     if (this.#slots.first === slot || this.#failure?.open?.delete(slot)) this.onReadable()
   }
 
@@ -120,7 +128,8 @@ export class OrderedQueue<T, U> implements PullObserver, SlotObserver<T, U> {
 
   /** Returns false if the first result is not there yet. */
   #emitFirst(): boolean {
-    if (this.#slots.first?.stage !== 'applied' || this.closed) return false
+    const { first } = this.#slots
+    if (first?.stage !== 'applied' || first.isHeld || this.closed) return false
     this.subscriber.next(this.#slots.shift()!.result as U)
     return true
   }
@@ -156,6 +165,7 @@ export class OrderedQueue<T, U> implements PullObserver, SlotObserver<T, U> {
   }
 
   #onDeadline(timeout: Millis): void {
+    if (this.#slots.first?.isHeld) return
     const { error, slot } = this.#failure!
     // The error of a value would blame the one after the last result, and a foreign error has no outcome.
     const isFitting = slot === undefined && (isRaftError(error) || this.#cancelAll() === 0)

@@ -28,6 +28,8 @@ export class OrderedSlot<T, U> implements Slot<T, U>, Retrying<T> {
   result: U | undefined
   /** The last two are the outcomes of a value that has failed or was cancelled. */
   stage: 'open' | 'applied' | 'none' | 'unknown' = 'open'
+  /** Whether its result waits for the selectors of the node. */
+  isHeld = false
   #isCancelled = false
 
   constructor(

@@ -1,4 +1,5 @@
 import { filter } from 'rxjs'
+import { boundaryOf } from '../lib/boundary/boundary.ts'
 import { guarded, innerOf, timingOf } from '../lib/boundary/operatorRows.ts'
 import type { NotLeader } from '../lib/protocol/errors.ts'
 import { codeOf } from '../lib/protocol/errors/raftError.ts'
@@ -81,7 +82,8 @@ export function propose<C, R>(
           return false
       }
     }
-    return { begin, recover, hasEffects: true, ...timingOf(node, 'propose') }
+    const hold = boundaryOf(node)?.timing.hold
+    return { begin, recover, hasEffects: true, hold, ...timingOf(node, 'propose') }
   }, options)
   return (commands) => guarded('propose', [node, options, ...surplus], operator(commands))
 }

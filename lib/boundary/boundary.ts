@@ -6,6 +6,7 @@ import { findIgnored } from './arguments.ts'
 import { AwaitWatch } from './awaitWatch.ts'
 import type { Copy } from './copies.ts'
 import { Endings, type Ending } from './endings.ts'
+import { allowsOldState, type Hold } from './hold.ts'
 import type { Row, Rows, RowsOf } from './row.ts'
 import type { Handler, SelfWaits } from './selfWaits.ts'
 import { pipeUnwatched } from './unwatched.ts'
@@ -25,6 +26,7 @@ export interface Host {
   /** Creates the copier of one subscriber. A client has no state that its values could share. */
   readonly copierOf?: (row: Row) => Copy | undefined
   readonly selfWaits?: SelfWaits
+  readonly hold?: Hold
   /** The default timeouts of commands and queries. */
   readonly timeouts?: Readonly<Record<'propose' | 'query', Millis>>
 }
@@ -43,7 +45,7 @@ type Members = Record<string, unknown>
 type Method = (...values: unknown[]) => unknown
 
 /** Turns a property, or the result of a method, into what the application gets. */
-type Wrapper = (result: unknown) => unknown
+type Wrapper = (result: unknown, options?: unknown) => unknown
 
 /** A spread keeps this key, so a wrapper of a node has its boundary. */
 const KEY = /* @__PURE__ */ Symbol.for('rxraft.boundary')
@@ -66,7 +68,7 @@ export class Boundary {
 
   constructor(private readonly host: Host) {
     const { scheduler, failure = () => undefined, report = (_, text) => warn(text) } = host
-    this.#endings = new Endings(scheduler, failure)
+    this.#endings = new Endings(scheduler, failure, host.hold)
     this.#awaits = new AwaitWatch(scheduler, (text) => report('never-subscribed', text))
   }
 
@@ -76,7 +78,7 @@ export class Boundary {
   }
 
   /** For the operators, which wait for calls of the node. */
-  get timing(): { readonly scheduler: SchedulerLike; readonly timeouts?: Host['timeouts'] } {
+  get timing(): Pick<Host, 'scheduler' | 'timeouts' | 'hold'> {
     return this.host
   }
 
@@ -195,7 +197,8 @@ export class Boundary {
           this.checkArguments(name, row, values)
           if (hasOptions) owner.checkNames(name, values[takes] as object | undefined)
         }
-        return wrap(inner(...values))
+        if (row.hasObserver && this.host.hold) return this.host.hold.submit(inner, values)
+        return wrap(inner(...values), values[takes])
       } catch (error) {
         if (kind === 'promise') return wrap(rejected(error))
         // The state of a failed node throws the bare cause.
@@ -231,8 +234,9 @@ export class Boundary {
       case 'promise': {
         if (row.isDirect) return (result) => this.#endings.throttled(result as Promise<unknown>)
         const copy = copier()
-        return (result) => {
-          const promise = this.#endings.promise(result as Promise<unknown>, true, copy)
+        return (result, options) => {
+          const waits = options === undefined || !allowsOldState(options)
+          const promise = this.#endings.promise(result as Promise<unknown>, true, copy, waits)
           return (row.waitsForHandlers && this.host.selfWaits?.watch(name, promise)) || promise
         }
       }

@@ -1,9 +1,17 @@
-import { mergeMap, Observable, timer, type SchedulerLike, type Subscriber } from 'rxjs'
+import {
+  mergeMap,
+  Observable,
+  timer,
+  type Observer,
+  type SchedulerLike,
+  type Subscriber,
+} from 'rxjs'
 import { Stopped } from '../protocol/errors.ts'
 import { codeOf } from '../protocol/errors/raftError.ts'
 import type { Millis } from '../protocol/types.ts'
 import type { Copy } from './copies.ts'
 import { Delivery } from './delivery.ts'
+import { isResult, type Hold } from './hold.ts'
 import { Throttle } from './throttle.ts'
 import { afterTurn, yieldThen } from './yieldThen.ts'
 
@@ -43,6 +51,7 @@ export class Endings {
   constructor(
     private readonly scheduler: SchedulerLike,
     private readonly failure: () => ErrorOptions | undefined,
+    private readonly hold?: Hold,
   ) {
     this.#failures = new Throttle(scheduler, REST_MS)
     this.#answers = new Throttle(scheduler)
@@ -60,9 +69,20 @@ export class Endings {
     })
   }
 
-  promise<T>(promise: Promise<T>, isCall: boolean, copy?: Copy): Promise<T> {
+  /** With `waits`, the result passes the hold. */
+  promise<T>(promise: Promise<T>, isCall: boolean, copy?: Copy, waits = false): Promise<T> {
+    const hold = waits ? this.hold : undefined
+    const after = <V>(get: () => V) =>
+      new Promise<void>((go) => hold!.pass(go, undefined)).then(get)
     const fail = isCall ? this.#failCall : this.#failStream
-    return this.throttled(promise.then(copy as (value: T) => T, fail))
+    const settled = promise.then(
+      (value) => {
+        const own = copy === undefined ? value : (copy(value) as T)
+        return hold?.isOn ? after(() => own) : own
+      },
+      (error: unknown) => (hold?.isOn && isResult(error) ? after(() => fail(error)) : fail(error)),
+    )
+    return this.throttled(settled)
   }
 
   /** Takes a promise whose errors have passed `rejection`. */
@@ -159,13 +179,29 @@ export class Endings {
       // The engine handles what a step causes in the same microtask.
       else delivery.complete(answers.isFull || begunIn === this.#microtask ? answers : undefined)
     }
+    const observer = { next, error, complete }
     this.#countCall()
     if (!isCall && this.failure() !== undefined) return complete()
     // A source that emits during the subscription must see at once that the subscriber has left.
     new Observable<T>((own) => {
       subscriber.add(own)
       return source$.subscribe(own)
-    }).subscribe({ next, error, complete })
+    }).subscribe(isCall && this.hold ? held(observer, this.hold, () => isEarly) : observer)
     isEarly = false
+  }
+}
+
+/** Makes the later values of a call pass the hold. Its end never overtakes them. */
+function held<T>(observer: Observer<T>, hold: Hold, isEarly: () => boolean): Observer<T> {
+  let waiting = 0
+  const pass = <V>(notify: (value: V) => void, value: V, mayWait: boolean): void => {
+    if (!mayWait || isEarly() || !hold.isOn) return notify(value)
+    waiting++
+    hold.pass(() => (waiting--, notify(value)), undefined)
+  }
+  return {
+    next: (value) => pass(observer.next, value, true),
+    error: (error: unknown) => pass(observer.error, error, waiting > 0 || isResult(error)),
+    complete: () => pass(observer.complete, undefined, waiting > 0),
   }
 }

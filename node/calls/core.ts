@@ -24,6 +24,7 @@ import { captureContext, type InContext } from '../../lib/support/asyncContext.t
 import { Deadlines } from '../../lib/support/deadlines.ts'
 import { NodeSubscription } from './nodeSubscription.ts'
 import type { Notices } from '../notices/notices.ts'
+import { HeldResults } from '../streams/views/heldResults.ts'
 import { Ordering } from './proposals/ordering.ts'
 import { Proposals } from './proposals/proposals.ts'
 import { IndexReads } from './reads/indexReads.ts'
@@ -69,6 +70,7 @@ export class Core<C, R> {
   /** The latest state, replayed, and those of later steps that are not routine. */
   readonly notableState$ = this.#replayed(this.#states.notable$)
   readonly deadlines: Deadlines
+  readonly heldResults: HeldResults
   readonly proposals: Proposals<C, R>
   /** Keeps the order of `submit` with `ordered`. */
   readonly ordered: Ordering<C, R>
@@ -100,6 +102,7 @@ export class Core<C, R> {
     const ticket = Math.floor(random() * 2 ** 48 + Math.abs(scheduler.now()) * 2 ** 10) % 2 ** 48
     this.#state = initialState(protocol)
     this.deadlines = new Deadlines(scheduler, this.inContext)
+    this.heldResults = new HeldResults(this.inContext, turnScheduler)
     this.proposals = new Proposals(
       forNewCommands(codec),
       settings,
@@ -208,7 +211,7 @@ export class Core<C, R> {
 
   /** Whether a caller waits for a result. */
   get isAwaited(): boolean {
-    return this.#calls.some((calls) => calls.isAwaited)
+    return !this.heldResults.isEmpty || this.#calls.some((calls) => calls.isAwaited)
   }
 
   /** Stops the node for good, even if it was never started. */
@@ -351,6 +354,7 @@ export class Core<C, R> {
       return
     }
     this.#ending$.next()
+    this.heldResults.end()
     for (const calls of this.#calls) calls.stop(failure?.cause)
     this.deadlines.stop()
     this.notices.stop()

@@ -14,7 +14,7 @@ import type { Reporting } from '../notices/notices.ts'
 import type { Core } from './core.ts'
 import type { Work } from './work.ts'
 
-type Ending = Pick<Core<never, never>, 'failure' | 'isStopped' | 'ending$'>
+type Ending = Pick<Core<never, never>, 'failure' | 'isStopped' | 'ending$' | 'heldResults'>
 
 /** Creates the boundary of a node. */
 export function createBoundary<C>(
@@ -28,6 +28,7 @@ export function createBoundary<C>(
     scheduler,
     strict,
     isRefusing,
+    hold: core.heldResults,
     timeouts: { propose: settings.proposeTimeout, query: settings.queryTimeout },
     failure: () => core.failure,
     isStopped: () => core.isStopped,

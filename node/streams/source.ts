@@ -44,6 +44,8 @@ export interface Source<C = unknown> {
     | 'proposing$'
     | 'request'
     | 'inContext'
+    | 'appliedIndex'
+    | 'heldResults'
   > & {
     readonly proposals: Pick<Core<C, unknown>['proposals'], 'note'>
     readonly quorumReads: Pick<Core<C, unknown>['quorumReads'], 'submit'>

@@ -1,5 +1,6 @@
 import type { SchedulerLike, Unsubscribable } from 'rxjs'
 import type { Boundary } from '../../../lib/boundary/boundary.ts'
+import { isResult, type Hold } from '../../../lib/boundary/hold.ts'
 import { NoState, NotLeader, Timeout } from '../../../lib/protocol/errors.ts'
 import { isStateless } from '../../../lib/protocol/witnesses.ts'
 import { leaderOf } from '../../../lib/protocol/state.ts'
@@ -15,6 +16,7 @@ import type { Ordering } from './ordering.ts'
 /** The parts of a node that `apply` needs. */
 interface ApplyContext<C, R> extends StartState {
   readonly deadlines: Deadlines
+  readonly heldResults: Hold
   readonly forwarded: Pick<Ordering<C, R>, 'submit'>
 }
 
@@ -68,7 +70,7 @@ class ApplyCall<R> implements SubmitObserver<R>, DeadlineObserver {
   constructor(
     private readonly resolve: (result: R) => void,
     private readonly reject: (error: Error) => void,
-    private readonly node: StartState,
+    private readonly node: StartState & { readonly heldResults: Hold },
     private readonly boundary: Pick<Boundary, 'rejection'>,
   ) {}
 
@@ -89,13 +91,14 @@ class ApplyCall<R> implements SubmitObserver<R>, DeadlineObserver {
 
   applied(result: R): void {
     this.#end()
-    this.resolve(result)
+    this.node.heldResults.pass(this.resolve, result)
   }
 
   failed(error: Error): void {
     // A caller that has given up gets no later error.
     if (this.closed) return
     this.#end()
+    if (isResult(error)) return this.node.heldResults.pass(this.reject, error)
     this.reject(this.boundary.rejection(explainNotLeader(error, this.node)))
   }
 

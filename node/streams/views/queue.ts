@@ -52,6 +52,9 @@ export class ViewQueue {
   #auditedAt: Index = 0
   #era: readonly unknown[] = []
   #rank = 0
+  #turns = 0
+  /** Whether work takes time. In a marble test it does not, so no slice ends. */
+  #takesTime = false
   #isWorking = false
   /** While views catch up for their end, nothing pauses or rests. */
   #catchUps = 0
@@ -85,6 +88,32 @@ export class ViewQueue {
     return this.#era
   }
 
+  get isEmpty(): boolean {
+    return this.#readers.size === 0
+  }
+
+  /** Emits when readers have run or left. */
+  get worked$(): Observable<void> {
+    return this.#worked$
+  }
+
+  /** Whether readers may lack what the node has applied, even at the end of this turn. */
+  get mayLag(): boolean {
+    if (this.#pause !== undefined) return true
+    const mayPause = this.#takesTime && this.#readers.size > this.minRuns
+    return mayPause && (this.#view?.index ?? -1) < this.source.core.appliedIndex
+  }
+
+  /** Returns a test of whether the readers that are due by now have run, or cannot. Later ones do not count. */
+  round(): () => boolean {
+    const end = this.#turns
+    return () => {
+      if (this.#isWorking) return false
+      const [next] = this.#due
+      return this.#pause === undefined || next === undefined || next.turn >= end
+    }
+  }
+
   /** Ends a subscriber with the node, and returns false if that is at once. One that comes during a stop has its own time. */
   admit(subscriber: Subscriber<never>): boolean {
     const life$ = this.source.handlers.isStopping ? this.#life$ : this.#sharedLife$
@@ -93,13 +122,18 @@ export class ViewQueue {
 
   /** The application gets a first result at once, if its machine has one. The reader of a client, which `mayWait`, takes its turn. */
   add(reader: Reader, mayWait = false): void {
+    const { core, settings } = this.source
+    const start = settings.scheduler.now()
     reader.rank = this.#rank++
     this.#readers.add(reader)
     const view = this.refresh()
     if (view !== undefined && !mayWait && this.#running.size < MAX_RUNNING)
-      return this.source.core.inContext(() => this.#run(reader, view), undefined)
-    this.#due.add(reader)
-    if (view !== undefined) this.#start ??= this.#later(0, () => (this.#start = undefined))
+      core.inContext(() => this.#run(reader, view), undefined)
+    else {
+      this.wake(reader)
+      if (view !== undefined) this.#start ??= this.#later(0, () => (this.#start = undefined))
+    }
+    this.#takesTime ||= settings.scheduler.now() > start
   }
 
   delete(reader: Reader): void {
@@ -112,7 +146,9 @@ export class ViewQueue {
 
   wake(reader: Reader): void {
     this.#release(reader)
-    if (this.#readers.has(reader)) this.#due.add(reader)
+    if (!this.#readers.has(reader) || this.#due.has(reader)) return
+    reader.turn = this.#turns++
+    this.#due.add(reader)
   }
 
   /** Ends a run that began at `index`. With `pureQueries`, `read` repeats it on proxies. Returns whether the sleep relies on that option. */
@@ -184,6 +220,7 @@ export class ViewQueue {
     }
     this.#isWorking = wasWorking
     this.#workedAt = scheduler.now()
+    this.#takesTime ||= this.#workedAt > start
     if (this.#audit === undefined || this.#auditedAt === index) return
     this.#auditedAt = index
     const view = this.refresh()

@@ -6,6 +6,8 @@ import type { Watch } from '../tracking/places.ts'
 export abstract class Reader {
   /** Readers that wake together run in the order of their subscriptions. */
   rank = 0
+  /** Its place among the readers that are due. */
+  turn = 0
   /** Its last result includes this entry. */
   index: Index = -1
   /** What wakes it, while it sleeps. */

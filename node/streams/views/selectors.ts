@@ -10,7 +10,7 @@ import { Reader } from './reader.ts'
 import { scopeOf, type Selector } from './scopes.ts'
 import type { SlowViews } from './slowViews.ts'
 
-/** So many selectors emit before the result of their command, also in a process that stalls. */
+/** So many selectors emit within the step of their command, also in a process that stalls. */
 const PROMPT_SELECTORS = 100
 
 const NONE = Symbol('none')
@@ -24,7 +24,10 @@ export function createSelect<S>(
   let queue: ViewQueue | undefined
   return <T>(selector: (state: S) => T, isEqual?: (a: T, b: T) => boolean) =>
     new Observable<T>((subscriber) => {
-      queue ??= new ViewQueue(source, slowViews, reportedViews, PROMPT_SELECTORS)
+      if (queue === undefined) {
+        queue = new ViewQueue(source, slowViews, reportedViews, PROMPT_SELECTORS)
+        core.heldResults.waitFor(queue)
+      }
       if (!queue.admit(subscriber)) return
       if (driver.reducer === undefined)
         throw new ConfigError(

@@ -1,4 +1,4 @@
-import { map, merge, noop, type Observable } from 'rxjs'
+import { map, merge, noop, take, type Observable } from 'rxjs'
 import { combine, raft, type Machine } from 'rxraft'
 import { coordination, enqueue } from 'rxraft/coordination'
 import { describe, expect, it, vi } from 'vitest'
@@ -27,14 +27,15 @@ describe.each<[string, (node: Node, i: number) => Observable<number>, number]>([
     return { ...world, seen, count: () => seen.filter((values) => values.length > 1).length }
   }
 
-  it(`let a command finish after ${slice} of them, and never go back`, () => {
+  it(`let the node go on after ${slice} of them, and never go back`, () => {
     const { node, write, seen, count } = start()
-    let atResult = 0
-    write(1, () => {
-      atResult = count()
+    let atCommit = 0
+    node.commits$.pipe(take(1)).subscribe(() => {
+      atCommit = count()
       node.submit(1, { applied: noop, failed: noop })
     })
-    expect(atResult).toBe(slice)
+    write(1)
+    expect(atCommit).toBe(slice)
     for (const values of seen) expect(values.join('')).toMatch(/^01?2$/)
   })
 
@@ -44,7 +45,8 @@ describe.each<[string, (node: Node, i: number) => Observable<number>, number]>([
     open(node, 151).subscribe((total) => total > 0 && end())
     const last = collect(open(node, 152))
     spend(10)
-    write(1, when === 'within a slice' ? noop : end)
+    if (when === 'between two slices') node.commits$.subscribe(end)
+    write(1)
     expect([count(), last]).toEqual([150, [0, 1]])
   })
 })
