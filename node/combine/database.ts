@@ -106,7 +106,7 @@ function joinHandlers(
   }
 }
 
-/** Tells the database which part is at work, so that the live queries of the others can sleep. */
+/** Tells the database which part is at work, so that the live queries of the others can wait. */
 function enter<T extends { readonly name: string }>(db: unknown, route: T): T {
   const shared = db as SharedByParts | undefined
   shared?.usePart?.(route.name)

@@ -29,6 +29,9 @@ const MAX_RUNNING = 64
 /** Work that follows the last sooner than this belongs to the same slice. */
 const MIN_GAP_MS = 1
 
+/** A query that may read the clock runs so long after a command of another part. The rest of a second is for its turn. */
+const OTHER_PARTS_MS = 800
+
 /** Gives a result to one more subscriber, and returns false if none was left. */
 type Delivery = () => boolean
 
@@ -61,6 +64,8 @@ export class ViewQueue {
   #pause: Subscription | undefined
   /** Begins a slice for the readers that were added in this turn. */
   #start: Subscription | undefined
+  /** Joins the runs that commands of other parts cause. */
+  #overdue: Subscription | undefined
   #sliceEnd: Millis = 0
   #workedAt: Millis = -Infinity
 
@@ -169,6 +174,10 @@ export class ViewQueue {
     const isTried =
       settings.pureQueries && read !== undefined && this.#sleepers.watchReads(reader, read, result)
     if (!isTried) this.#sleepers.watchNames(reader, names)
+    if (names && !(driver.reducer ? settings.pureQueries : assumesPurity)) {
+      this.#sleepers.watchTime(reader)
+      if (index < this.#view!.index) this.#scheduleOverdue()
+    }
     if (isTried || assumesPurity) this.#audit?.add(reader, result)
     return isTried || assumesPurity
   }
@@ -202,8 +211,23 @@ export class ViewQueue {
     else if (view.index === this.#view?.index && Object.is(view.state, this.#view.state)) return
     this.#view = view
     const affected = this.#sleepers.advance(view, driver.written)
-    const woken = [...(isNewEra ? this.#readers : affected)].sort((a, b) => a.rank - b.rank)
-    for (const reader of woken) if (reader.watches !== undefined) this.wake(reader)
+    this.#wakeInOrder([...(isNewEra ? this.#readers : affected)])
+    if (this.#sleepers.watchesTime) this.#scheduleOverdue()
+  }
+
+  #wakeInOrder(readers: Reader[]): void {
+    for (const reader of readers.sort((a, b) => a.rank - b.rank))
+      if (reader.watches !== undefined) this.wake(reader)
+  }
+
+  #scheduleOverdue(): void {
+    this.#overdue ??= this.#later(OTHER_PARTS_MS, () => this.#wakeOverdue())
+  }
+
+  #wakeOverdue(): void {
+    this.#overdue?.unsubscribe()
+    this.#overdue = undefined
+    this.#wakeInOrder(this.#sleepers.overdue(this.#view?.index ?? 0))
   }
 
   #slice({ index }: View): void {
@@ -284,7 +308,8 @@ export class ViewQueue {
   #reset(): void {
     this.#resume()
     this.#start?.unsubscribe()
-    this.#start = undefined
+    this.#overdue?.unsubscribe()
+    this.#start = this.#overdue = undefined
     this.#deliveries.clear()
     this.#sleepers = new Sleepers()
     this.#view = this.#nextView = undefined
@@ -300,6 +325,7 @@ export class ViewQueue {
     this.#resume()
     for (const reader of this.#resting.keys()) this.wake(reader)
     const view = this.refresh()
+    this.#wakeOverdue()
     // Also within a slice, whose subscriber ends the node.
     if (view !== undefined) core.inContext(() => this.#slice(view), undefined)
     return this.#worked$.pipe(

@@ -13,6 +13,8 @@ export class Sleepers {
   readonly #root = new Place<Reader>(undefined)
   /** The readers under `undefined` wake at every entry. */
   readonly #byName = new Map<string | undefined, Set<Reader>>()
+  /** Readers whose results may also change with the time. */
+  readonly #impure = new Set<Reader>()
   #index: Index = 0
 
   /** Lets a reader sleep until one of the names is written. Without names, that is until the next entry. */
@@ -21,6 +23,20 @@ export class Sleepers {
       if (!this.#byName.has(name)) this.#byName.set(name, new Set())
       return this.#byName.get(name)!.add(reader)
     })
+  }
+
+  /** Notes that a reader which sleeps on names may read more than the state. */
+  watchTime(reader: Reader): void {
+    reader.watches = [...reader.watches!, this.#impure.add(reader)]
+  }
+
+  get watchesTime(): boolean {
+    return this.#impure.size > 0
+  }
+
+  /** The readers that may read more than the state, and have slept through the entry at `index`. */
+  overdue(index: Index): Reader[] {
+    return [...this.#impure].filter((reader) => reader.index < index)
   }
 
   /** Lets a reader sleep until something changes that `read` reads of the state. Returns false if it cannot. */

@@ -146,6 +146,66 @@ describe('without pureQueries, a live query sees', () => {
   })
 })
 
+describe('after commands of another part, a live query that reads the clock', () => {
+  function start(options: object = {}) {
+    const query = vi.fn(() => world.clock.now())
+    const machine = combine({ own: { ...sum, query }, sum }, { main: 'own' })
+    const world: ReturnType<typeof lone<unknown, unknown, unknown, unknown, unknown>> = lone(
+      machine as never,
+      { strict: false, ...options },
+    )
+    return { ...world, query, tick: () => world.write(['sum', 1]) }
+  }
+
+  it.each(['the application', 'a client'])('of %s runs once, within a second', (caller) => {
+    const { node, clock, pass, tick } = start()
+    const seen = collect(caller === 'a client' ? liveAnswers(node, clock)(0) : node.liveQuery(0))
+    pass(2_000)
+    const ticked = clock.now()
+    for (const _ of upTo(10)) tick()
+    pass(5_000)
+    expect(seen).toHaveLength(2)
+    expect(seen[1]).toBeGreaterThan(ticked + 200)
+    expect(seen[1]).toBeLessThan(ticked + 1_000)
+  })
+
+  it('runs about once a second while they go on, and once after the last', () => {
+    const { node, clock, pass, tick } = start()
+    const seen = collect(node.liveQuery(0))
+    for (const _ of upTo(250)) tick()
+    const last = clock.now() - 20
+    pass(5_000)
+    expect(seen).toHaveLength(1 + 7)
+    expect(seen.at(-1)).toBeGreaterThan(last)
+  })
+
+  it('needs no further run if a command of its own part has followed', () => {
+    const { node, pass, tick, write } = start()
+    const seen = collect(node.liveQuery(0))
+    tick()
+    write(1)
+    pass(5_000)
+    expect(seen).toHaveLength(2)
+  })
+
+  it('runs before its node ends', () => {
+    const { node, tick } = start()
+    const seen = collect(node.liveQuery(0))
+    tick()
+    node.connect().unsubscribe()
+    expect(seen).toHaveLength(2)
+  })
+
+  it('sleeps on with pureQueries', () => {
+    const { node, pass, tick, query } = start({ pureQueries: true })
+    collect(node.liveQuery(0))
+    query.mockClear()
+    tick()
+    pass(5_000)
+    expect(query).not.toHaveBeenCalled()
+  })
+})
+
 it('a live query tells all contents apart, and emits no equal one', () => {
   const results = () => [
     undefined,
