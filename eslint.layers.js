@@ -46,6 +46,7 @@ const CLIENT_VALUES = [
   ...['./lib/support/deadlines.ts', './lib/support/monotonic.ts', './lib/support/onlyReads.ts'],
   ...['./lib/support/printable.ts', './lib/support/proxies.ts', './lib/support/clientMemory.ts'],
   ...['./lib/support/answerOf.ts', './lib/boundary/boundary.ts', './lib/boundary/operatorRows.ts'],
+  ...['./node/machines/asAsked.ts', './node/streams/queryKey.ts'],
 ]
 
 /** The folders of `lib/protocol/` that can wait, and the only files of the protocol and the loop that import them. */
@@ -119,6 +120,7 @@ export const EXCEPTIONS = {
   'node/machines/asAsked.ts': ['Date'],
   'lib/boundary/copies.ts': ['Date'],
   'node/streams/flatten.ts': ['Date'],
+  'node/streams/queryKey.ts': ['Date'],
   'lib/codec/dates.ts': ['Date'],
   'adapters/net/security/renewal.ts': ['Date'],
   'lib/codec/leaves.ts': ['Date'],

@@ -1,8 +1,7 @@
 import { Observable } from 'rxjs'
 import { FOR_CLIENT } from '../../../lib/support/clientMemory.ts'
-import { copyState } from '../../../lib/support/copyState.ts'
 import type { MachineStreams } from '../../../lib/types/streams.ts'
-import { queryKey } from '../queryKey.ts'
+import { fixQuery } from '../queryKey.ts'
 import type { Source } from '../source.ts'
 import { presentViews } from './progress.ts'
 import { QueryReader, type Comparer, type Queries } from './queryReader.ts'
@@ -27,11 +26,9 @@ export function createLiveQuery<Q, A>(
         isCounted,
       })
       if (!queries.queue.admit(subscriber)) return
-      const key = queryKey(query)
-      // The reader may outlive this subscriber, who is then free to change its query.
-      const reader =
-        queries.readers.get(key) ??
-        new QueryReader(queries, key, key === query ? query : copyState(query))
+      // The reader may outlive this subscriber, who is free to change its query.
+      const { key = Symbol(), get } = fixQuery(query)
+      const reader = queries.readers.get(key) ?? new QueryReader(queries, key, get)
       queries.readers.set(key, reader)
       reader.subscribe(
         subscriber,

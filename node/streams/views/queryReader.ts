@@ -58,9 +58,13 @@ export class QueryReader extends Reader {
   constructor(
     private readonly queries: Queries,
     private readonly key: unknown,
-    private readonly query: unknown,
+    private readonly getQuery: () => unknown,
   ) {
     super()
+  }
+
+  private get query(): unknown {
+    return this.getQuery()
   }
 
   get title(): string {
@@ -84,7 +88,7 @@ export class QueryReader extends Reader {
     this.#add(recipient)
     if (this.#recipients.size === 1) return queries.queue.add(this, queries.isCounted)
     // The last result may be out of date, or from a server that differs by now, so a newcomer reads once by itself.
-    const own = new QueryReader(queries, this.key, this.query)
+    const own = new QueryReader(queries, this.key, this.getQuery)
     own.#content = this.#content
     own.#add(recipient)
     queries.queue.add(own, queries.isCounted)

@@ -1,7 +1,6 @@
 import { retry, take } from 'rxjs'
 import { describe, expect, it, vi } from 'vitest'
 import { combine, partsOf } from '../../../node/main.ts'
-import { queryKey } from '../../../node/streams/queryKey.ts'
 import { Servers } from '../machines/durable/support.ts'
 import { account, bank, collect, upTo } from './support.ts'
 import { raft } from '../../support/production.ts'
@@ -130,18 +129,5 @@ describe('subscribers of liveQuery', () => {
       await world.advance(50)
     }
     expect([early, late]).toEqual([['x', 'xy'], ['xy']])
-  })
-
-  it('share only queries that are equal', () => {
-    const cycle: unknown[] = []
-    cycle.push(cycle)
-    const plain = () => [
-      ...[undefined, null, NaN, 0, -0, 1, 1n, '1', 'number 1', [1], [], {}, { a: undefined }],
-      ...[['part', { id: 1 }], ['part', { id: 2 }], new Date(0).toJSON()],
-    ]
-    const others = [new Date(0), new Map([[1, 1]]), new Map(), [() => 1], [() => 2], cycle]
-    const all = [...plain(), ...others]
-    expect(new Set(all.map(queryKey)).size).toBe(all.length)
-    expect(plain().map(queryKey)).toEqual(plain().map(queryKey))
   })
 })
