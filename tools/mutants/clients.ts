@@ -77,7 +77,7 @@ export const clients: readonly Mutant[] = [
     known: [],
     defect: 'The command that opens a session lets any other one pass.',
     file: serve('firstCommand'),
-    find: ' && Buffer.compare(first.bytes, bytes) === 0',
+    find: ' && Buffer.compare(first.request.bytes, bytes) === 0',
     replace: '',
     setting: CHECKS,
   },
@@ -86,8 +86,8 @@ export const clients: readonly Mutant[] = [
     known: [],
     defect: 'A refused command opens a session.',
     file: serve('permissions'),
-    find: "request.type === 'session' ||",
-    replace: "request.type.startsWith('session') ||",
+    find: "return type === 'session' ?",
+    replace: "return type.startsWith('session') ?",
     setting: TABLE,
   },
   {
@@ -141,7 +141,7 @@ export const clients: readonly Mutant[] = [
     defect: 'A live query goes on after the rights of its user have ended.',
     file: serve('liveSender'),
     find: 'this.query.check()',
-    replace: "undefined as ReturnType<CheckedQuery['check']>",
+    replace: "'same' as ReturnType<CheckedQuery['check']>",
     setting: LIVE,
   },
 ]

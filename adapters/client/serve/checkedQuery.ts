@@ -1,53 +1,54 @@
 import type { Codec } from '../../../lib/codec.ts'
-import type { Decision } from './checks.ts'
-import type { Permissions } from './permissions.ts'
-import { NO_BYTES, type ClientRequest } from './requestTable.ts'
+import { fixQuery, type FixedQuery } from '../../../node/streams/queryKey.ts'
+import { InvalidRequest } from '../protocol/errors.ts'
+import type { Refusal } from './checks.ts'
+import { Unchecked } from './decodePiece.ts'
+import { isPassed, type Passed, type Permissions, type Verdict } from './permissions.ts'
+import { NO_BYTES, type GuardedRequest } from './requestTable.ts'
 
-/** The query of a live query, whose check runs again before each answer. */
-export interface CheckedQuery {
-  /** The query as its latest check has left it. */
-  value(): unknown
-  check(): Decision
-  /** Call it once after a check. Returns whether that has left another query than the check before. */
-  hasChanged(): boolean
-}
+/** `changed`: the check has passed a query that a handler may tell from the one before. */
+export type Recheck = 'same' | 'changed' | NonNullable<Refusal>
 
-/** For checks that only read. */
-export function fixedQuery(request: ClientRequest, permissions: Permissions): CheckedQuery {
-  const again = { ...request, bytes: NO_BYTES }
-  return {
-    value: () => again.value,
-    check: () => permissions.decide(again),
-    hasChanged: () => false,
+/** The query of a live query, whose check runs again before each answer. It takes only what has passed. */
+export class CheckedQuery {
+  readonly #request: GuardedRequest
+  readonly #isWritable: boolean
+  #query: FixedQuery<unknown>
+
+  constructor(
+    passed: Passed,
+    private readonly permissions: Permissions,
+    private readonly codec: Codec<unknown>,
+  ) {
+    const { request, value, isWritable } = passed
+    this.#isWritable = isWritable
+    this.#request = isWritable ? request : { ...request, bytes: NO_BYTES }
+    this.#query = isWritable ? fixQuery(value) : { key: undefined, get: () => value }
   }
-}
 
-/** Each check gets the query as the client sent it, or one that adds a prefix would add it twice. */
-export function writableQuery(
-  request: ClientRequest,
-  permissions: Permissions,
-  codec: Codec<unknown>,
-): CheckedQuery {
-  let content = contentOf(request.value, codec)
-  return {
-    value: () => request.value,
-    check() {
-      request.value = codec.decode(new Uint8Array(request.bytes))
-      return permissions.decide(request)
-    },
-    hasChanged() {
-      const before = content
-      content = contentOf(request.value, codec)
-      return before === undefined || content === undefined || Buffer.compare(before, content) !== 0
-    },
+  /** The query as the latest check that has passed it has left it. A running check does not change that. */
+  get value(): unknown {
+    return this.#query.get()
   }
-}
 
-/** A query stays in this process, so a check may write what cannot be encoded. */
-function contentOf(query: unknown, codec: Codec<unknown>): Uint8Array | undefined {
-  try {
-    return new Uint8Array(codec.encode(query))
-  } catch {
-    return undefined
+  /** Each check gets the query as the client sent it, or one that adds a prefix would add it twice. */
+  check(): Recheck | Promise<Recheck> {
+    const request = this.#request
+    const draft = this.#isWritable ? this.codec.decode(new Uint8Array(request.bytes)) : this.value
+    const ruling = this.permissions.decide(request, new Unchecked(draft))
+    return ruling instanceof Promise ? ruling.then((it) => this.#take(it)) : this.#take(ruling)
+  }
+
+  #take(verdict: Verdict): Recheck {
+    if (!isPassed(verdict)) return verdict
+    if (!this.#isWritable) return 'same'
+    try {
+      const next = fixQuery(verdict.value)
+      if (next.key !== undefined && next.key === this.#query.key) return 'same'
+      this.#query = next
+      return 'changed'
+    } catch {
+      return new InvalidRequest('the check of the server has left a query that cannot be read')
+    }
   }
 }

@@ -14,6 +14,7 @@ import { ResultLost } from '../protocol/errors.ts'
 import type { Refusal } from './checks.ts'
 import type { ClientSessions } from './clientSessions.ts'
 import type { Listener } from './listener.ts'
+import type { Passed } from './permissions.ts'
 import { OpenCommands, ProposalCallback, type ResponseSink } from './reply.ts'
 import type { ClientRequest } from './requestTable.ts'
 import type { Responses } from './responses.ts'
@@ -54,15 +55,15 @@ export class ClientCommands<C, R, Q, A> implements ResponseSink<R> {
     return !this.client.connection.isOpen
   }
 
-  propose({ id, head, number, bytes, value }: ClientRequest): undefined {
-    const { node, checks, role } = this.listener
+  propose({ request: { id, head, number }, value, encoded }: Passed): undefined {
+    const { node, role } = this.listener
     const request = { session: head.session, sequence: number, lowest: head.lowest }
     // Only an ordering forwards.
     const ordered = this.order !== 'none' || !role.leads
-    // The bytes lack what a check has written.
-    const options = checks.policy.mayWrite.command
-      ? { request, ordered, [RELAYED]: role.forwards }
-      : { request, ordered, encoded: bytes, [RELAYED]: role.forwards }
+    const options =
+      encoded === undefined
+        ? { request, ordered, [RELAYED]: role.forwards }
+        : { request, ordered, encoded, [RELAYED]: role.forwards }
     const callback = new ProposalCallback<R>(this, id, value)
     try {
       node.submit(value as C, callback, options)
@@ -108,7 +109,7 @@ export class ClientCommands<C, R, Q, A> implements ResponseSink<R> {
   }
 
   /** A client moves a command to a new session only when that command is told that its own has expired. */
-  outOfOrder({ head }: ClientRequest): Refusal {
+  outOfOrder({ head }: ClientRequest): NonNullable<Refusal> {
     return this.client.sessions.knownRefusal(head.session) ?? earlierRefused()
   }
 }

@@ -1,31 +1,22 @@
-import {
-  filter,
-  finalize,
-  mergeMap,
-  raceWith,
-  Subject,
-  take,
-  throwError,
-  type Subscription,
-  type Unsubscribable,
-} from 'rxjs'
+import { filter, finalize, mergeMap, raceWith, Subject, take, throwError } from 'rxjs'
+import type { Subscription, Unsubscribable } from 'rxjs'
 import { innerOf } from '../../../lib/boundary/operatorRows.ts'
 import { Overloaded, Stopped } from '../../../lib/protocol/errors.ts'
 import { SequenceMap } from '../../../lib/protocol/support/sequenceMap.ts'
 import { noMemory } from '../../../lib/support/clientMemory.ts'
 import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
-import { frame, type Frame, malformed, type Malformed } from '../../net/frame.ts'
+import { type Frame, malformed, type Malformed } from '../../net/frame.ts'
 import { IDENTITY, KEEP_ORDER, REQUEST_HEADER_BYTES } from '../protocol/codes.ts'
 import { encodeGreeting, GREETING } from '../protocol/greeting.ts'
 import { ByteReader } from '../protocol/byteReader.ts'
 import { isRetryableForClient } from '../protocol/errorCodec.ts'
 import type { Caller } from './allow.ts'
-import { fixedQuery, writableQuery } from './checkedQuery.ts'
-import type { Decision, Refusal } from './checks.ts'
+import { CheckedQuery } from './checkedQuery.ts'
+import type { Refusal } from './checks.ts'
 import { ClientCommands } from './clientCommands.ts'
 import { ClientSessions, NO_SESSION } from './clientSessions.ts'
-import { decodePiece } from './decodePiece.ts'
+import { decodePiece, Unchecked } from './decodePiece.ts'
 import { encodeAnswer } from './encodeAnswer.ts'
 import { FirstCommand } from './firstCommand.ts'
 import type { Ending } from './gracefulEnd.ts'
@@ -35,9 +26,16 @@ import type { HangUp } from './hangUps.ts'
 import { HeldAnswer } from './heldAnswer.ts'
 import { LiveSender } from './liveSender.ts'
 import { LogTailer } from './logTailer.ts'
-import { Permissions } from './permissions.ts'
+import { isPassed, Permissions, type Passed, type Ruling } from './permissions.ts'
+import { Pongs } from './pongs.ts'
 import type { RequestMemory } from './requestMemory.ts'
-import { readRequest, type ClientRequest } from './requestTable.ts'
+import {
+  isGuarded,
+  readRequest,
+  type ClientRequest,
+  type ControlRequest,
+  type GuardedRequest,
+} from './requestTable.ts'
 import type { Recipient } from './responseBudget.ts'
 import { Responses } from './responses.ts'
 import { tailCommits, tailTopic, type StreamTarget } from './streams.ts'
@@ -49,25 +47,23 @@ const MAX_UNSENT_BYTES = 4 * 1024 * 1024
 /** Bytes not sent yet at which the server stops reading the log for a client's watches. */
 const WATCH_HIGH_WATER_MARK = 1024 * 1024
 
-/** No further pong is written while the last one waits behind so many bytes. */
-const UNSENT_PONG_BYTES = 256
-
 const isStream = (request: unknown): request is LogTailer<unknown> | LiveSender =>
   request instanceof LogTailer || request instanceof LiveSender
 
 /** Serves one client. */
 export class ClientHandler<C, R, Q, A> implements Recipient, Ending {
-  onPing: ((head: Uint8Array) => void) | undefined
+  readonly pongs: Pongs
   readonly #responses = new Responses((bytes) => {
     this.listener.budget.spend(this, bytes.length)
     this.connection.write(bytes)
   })
   /** All open requests but the commands and sessions that the node has. */
   readonly #requests = new SequenceMap<Unsubscribable>()
-  readonly #waiting = new WaitingRequests((request, refusal) => {
+  readonly #waiting = new WaitingRequests((request, verdict) => {
     this.#requests.remove(request.id)
-    if (refusal && request.type === 'propose') this.#commands.failed(request.id, refusal)
-    else this.#serve(request, refusal)
+    if (isPassed(verdict)) this.#serve(verdict)
+    else if (request.type === 'propose') this.#commands.failed(request.id, verdict)
+    else this.#refuse(request, verdict)
   })
   readonly #sessions: ClientSessions
   readonly #permissions: Permissions
@@ -79,8 +75,6 @@ export class ClientHandler<C, R, Q, A> implements Recipient, Ending {
   readonly #abandoned$ = new Subject<Error>()
   #isEnding = false
   #openRequests = 0
-  /** The bytes that were written before the last pong. */
-  #pongAt = 0
 
   constructor(
     readonly connection: Connection,
@@ -90,6 +84,7 @@ export class ClientHandler<C, R, Q, A> implements Recipient, Ending {
     name: string,
   ) {
     const { node, options, checks, role, maxFrameBytes } = listener
+    this.pongs = new Pongs(connection)
     this.#sessions = new ClientSessions(node, checks, caller, name)
     this.#permissions = new Permissions(checks, this.#sessions, caller)
     this.#first = new FirstCommand(checks, memory)
@@ -147,9 +142,8 @@ export class ClientHandler<C, R, Q, A> implements Recipient, Ending {
   }
 
   finishStreams(): void {
-    const { node } = this.listener
     for (const [id, request] of [...this.#requests]) {
-      if (request instanceof LiveSender) request.finish((query) => lastAnswer(node, query as Q))
+      if (request instanceof LiveSender) request.finish((it) => lastAnswer(this.listener.node, it))
       // It goes on elsewhere without a gap, once the connection has ended.
       else this.#cancel(id)
     }
@@ -190,7 +184,7 @@ export class ClientHandler<C, R, Q, A> implements Recipient, Ending {
   }
 
   #onFrame({ type, head, body }: Frame): Malformed | void {
-    if (type === 'ping') return this.#sendPong(head)
+    if (type === 'ping') return this.pongs.answer(head)
     if (type !== 'message') return malformed(`unexpected frame of type ${type} from a client`)
     if (head.length !== REQUEST_HEADER_BYTES) return malformed(`a head of ${head.length} bytes`)
     const headBytes = head.slice()
@@ -200,15 +194,6 @@ export class ClientHandler<C, R, Q, A> implements Recipient, Ending {
       const fault = isWanted ? this.#read(new ByteReader(headBytes), body) : undefined
       if (fault) this.connection.close(new ConnectionFailure('bad-frame', fault.reason))
     })
-  }
-
-  /** Do not answer pings while the client does not read: pongs would pile up. */
-  #sendPong(ping: Uint8Array): void {
-    this.onPing?.(ping)
-    const { socket, sent } = this.connection
-    if (this.#pongAt - sent > UNSENT_PONG_BYTES) return
-    this.#pongAt = sent + socket.writableLength
-    this.connection.write(frame('pong', ping.slice()))
   }
 
   #read(headReader: ByteReader, body: Uint8Array): Malformed | void {
@@ -227,18 +212,32 @@ export class ClientHandler<C, R, Q, A> implements Recipient, Ending {
   }
 
   /** Returns what is malformed. */
-  #onRequest(request: ClientRequest): string | undefined {
-    const { id, row } = request
-    if (row.needs === 'nothing') return this.#serve(request, undefined)
+  #onRequest(request: GuardedRequest | ControlRequest): string | undefined {
+    if (!isGuarded(request)) return this.#control(request)
+    const { id } = request
     if (this.#requests.has(id)) return `the request number ${id} is in use`
     this.#openRequests++
-    const decision = this.#decide(request)
-    const waits = decision instanceof Promise || (!decision && this.#waiting.isBehind(request))
-    if (!waits) return this.#serve(request, decision)
-    this.#requests.set(id, this.#waiting.add(request, decision, this.memory.hold(id)))
+    const ruling = this.#decide(request)
+    if (isPassed(ruling) && !this.#waiting.isBehind(request)) return this.#serve(ruling)
+    if (!isPassed(ruling) && !(ruling instanceof Promise)) return this.#refuse(request, ruling)
+    this.#requests.set(id, this.#waiting.add(request, ruling, this.memory.hold(id)))
   }
 
-  #decide(request: ClientRequest): Decision {
+  /** Returns what is malformed. */
+  #control({ type, id, number, bytes }: ControlRequest): string | undefined {
+    switch (type) {
+      case 'more':
+        return this.#more(id)
+      case 'cancel':
+        return this.#cancel(id)
+      case 'frameLimit':
+        return this.#responses.setFrameLimit(number)
+      case 'secret':
+        return this.#sessions.setSecret(bytes)
+    }
+  }
+
+  #decide(request: GuardedRequest): Ruling {
     if (this.#openRequests > this.#maxRequests)
       return new Overloaded(`${this.#maxRequests} requests of this client are in flight already`)
     const isCommand = request.type === 'propose'
@@ -252,42 +251,28 @@ export class ClientHandler<C, R, Q, A> implements Recipient, Ending {
       return new Overloaded(
         `${this.#waiting.size} requests of this client wait for their checks already`,
       )
-    const checked = this.#first.takeFor(request)
-    const refusal = decodePiece(request, this.listener.node, this.#responses.codec, this.memory)
-    if (checked !== undefined) {
-      request.value = checked.value
-      request.isChecked = true
-    }
-    return refusal ?? this.#permissions.decide(request)
+    const first = this.#first.takeFor(request)
+    const sent = decodePiece(request, this.listener.node, this.#responses.codec, this.memory)
+    return sent instanceof Unchecked ? this.#permissions.decide(request, sent, first) : sent
   }
 
-  /** Returns what is malformed. */
-  #serve(request: ClientRequest, refusal: Refusal): string | undefined {
-    if (refusal !== undefined) return this.#refuse(request, refusal)
-    const { id, number, value } = request
+  #serve(passed: Passed): undefined {
     const { node, options } = this.listener
-    switch (request.type) {
+    const { type, id } = passed.request
+    switch (type) {
       case 'session':
       case 'sessionFor':
-        return this.#openSession(request)
+        return this.#openSession(passed.keep())
       case 'propose':
-        return this.#commands.propose(request)
+        return this.#commands.propose(passed)
       case 'query':
-        return this.#query(request)
+        return this.#query(passed)
       case 'liveQuery':
-        return this.#liveQuery(request)
-      case 'more':
-        return this.#more(id)
+        return this.#stream(id, (target) => this.#liveQuery(passed, target))
       case 'commits':
-        return this.#stream(id, (target) => tailCommits(node, number, target))
+        return this.#stream(id, (target) => tailCommits(node, passed, target))
       case 'watch':
-        return this.#stream(id, (target) => tailTopic(options, value, this.caller, number, target))
-      case 'cancel':
-        return this.#cancel(id)
-      case 'frameLimit':
-        return this.#responses.setFrameLimit(number)
-      case 'secret':
-        return this.#sessions.setSecret(request.bytes)
+        return this.#stream(id, (target) => tailTopic(options, passed, this.caller, target))
     }
   }
 
@@ -299,14 +284,14 @@ export class ClientHandler<C, R, Q, A> implements Recipient, Ending {
     this.#responses.session(id, NO_SESSION)
   }
 
-  #openSession(request: ClientRequest): undefined {
-    const { id } = request
+  #openSession(passed: Passed): undefined {
+    const { type, id } = passed.request
     const abandoned$ = this.#abandoned$.pipe(mergeMap((error) => throwError(() => error)))
     const session$ = this.#sessions.open().pipe(raceWith(abandoned$))
     // A client cannot cancel it: the entry is written anyway, and must count towards the limit.
     session$.subscribe({
       next: (session) => {
-        if (request.type === 'sessionFor' && this.connection.isOpen) this.#first.keep(request)
+        if (type === 'sessionFor' && this.connection.isOpen) this.#first.keep(passed)
         this.#release(id)
         this.#responses.session(id, session)
       },
@@ -317,7 +302,7 @@ export class ClientHandler<C, R, Q, A> implements Recipient, Ending {
     })
   }
 
-  #query({ id, value, consistency }: ClientRequest): undefined {
+  #query({ request: { id, consistency }, value }: Passed): undefined {
     const { node, budget } = this.listener
     const error = (cause: unknown): void => this.#fail(id, cause)
     const next = (answer: A): void => {
@@ -342,12 +327,9 @@ export class ClientHandler<C, R, Q, A> implements Recipient, Ending {
     this.#finish(id)
   }
 
-  #liveQuery(request: ClientRequest): undefined {
-    const { answersTo, checks } = this.listener
-    const query = checks.policy.mayWrite.query
-      ? writableQuery(request, this.#permissions, this.#responses.codec)
-      : fixedQuery(request, this.#permissions)
-    this.#stream(request.id, (target) => new LiveSender((it) => answersTo(it as Q), query, target))
+  #liveQuery(passed: Passed, target: StreamTarget): LiveSender {
+    const query = new CheckedQuery(passed, this.#permissions, this.#responses.codec)
+    return new LiveSender(this.listener.answersTo, query, target)
   }
 
   #more(id: number): undefined {

@@ -1,5 +1,6 @@
 import { Subscription } from 'rxjs'
 import type { Checks } from './checks.ts'
+import type { Passed } from './permissions.ts'
 import type { RequestMemory } from './requestMemory.ts'
 import type { ClientRequest } from './requestTable.ts'
 
@@ -8,7 +9,7 @@ import type { ClientRequest } from './requestTable.ts'
  * count its calls, so it must not see that command twice.
  */
 export class FirstCommand {
-  #request: ClientRequest | undefined
+  #passed: Passed | undefined
   #keeping = Subscription.EMPTY
 
   constructor(
@@ -17,27 +18,29 @@ export class FirstCommand {
   ) {}
 
   get isKept(): boolean {
-    return this.#request !== undefined
+    return this.#passed !== undefined
   }
 
   /** Call it while the memory of the request still counts. */
-  keep(request: ClientRequest): void {
+  keep(passed: Passed): void {
     this.drop()
-    this.#request = request
-    this.#keeping = new Subscription(this.memory.hold(request.id))
+    this.#passed = passed
+    this.#keeping = new Subscription(this.memory.hold(passed.request.id))
     this.#keeping.add(this.checks.afterTimeout(() => this.drop()))
   }
 
   /** Returns the checked request that this one repeats. Only the next command can repeat it. */
-  takeFor({ type, row, bytes }: ClientRequest): ClientRequest | undefined {
-    const first = this.#request
+  takeFor({ type, row, bytes }: ClientRequest): Passed | undefined {
+    const first = this.#passed
     if (first === undefined || row.piece !== 'command') return undefined
     this.drop()
-    return type === 'propose' && Buffer.compare(first.bytes, bytes) === 0 ? first : undefined
+    return type === 'propose' && Buffer.compare(first.request.bytes, bytes) === 0
+      ? first
+      : undefined
   }
 
   drop(): void {
-    this.#request = undefined
+    this.#passed = undefined
     this.#keeping.unsubscribe()
   }
 }

@@ -1,5 +1,6 @@
 import type { Observable } from 'rxjs'
 import type { RaftNode } from '../../../lib/types/node.ts'
+import type { CheckedQuery } from './checkedQuery.ts'
 import type { Checks } from './checks.ts'
 import type { Entrance } from './entrance.ts'
 import type { ClientHandlerOptions } from './handlerOptions.ts'
@@ -17,5 +18,5 @@ export interface Listener<C, R, Q, A> {
   readonly checks: Checks
   readonly batch: BatchPerTurn
   readonly budget: ResponseBudget
-  readonly answersTo: (query: Q) => Observable<A>
+  readonly answersTo: (query: CheckedQuery) => Observable<A>
 }

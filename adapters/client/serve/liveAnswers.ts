@@ -17,6 +17,7 @@ import { boundaryOf } from '../../../lib/boundary/boundary.ts'
 import { innerOf } from '../../../lib/boundary/operatorRows.ts'
 import { FOR_CLIENT } from '../../../lib/support/clientMemory.ts'
 import type { RaftNode } from '../../../lib/types/node.ts'
+import type { CheckedQuery } from './checkedQuery.ts'
 
 /** Milliseconds in which a server must confirm that it is up to date, and between two confirmations. */
 export const CONFIRM_MS = 3_000
@@ -29,7 +30,7 @@ export const CONFIRM_MS = 3_000
 export function liveAnswers<C, R, Q, A>(
   node: RaftNode<C, R, Q, A>,
   scheduler: SchedulerLike,
-): (query: Q) => Observable<A> {
+): (query: CheckedQuery) => Observable<A> {
   const confirmed$ = defer(() => innerOf(node, 'readIndex')({ timeout: CONFIRM_MS }))
   const behind$ = timer(CONFIRM_MS, scheduler).pipe(
     switchMap(() => confirmed$),
@@ -39,9 +40,11 @@ export function liveAnswers<C, R, Q, A>(
   )
   const hideFailure = hideFailureOf<A>(node)
   // One subscriber takes all three sources, because `switchMap` and `takeUntil` would keep four more for each live query.
-  const follow = (query: Q) =>
+  const follow = (query: CheckedQuery) =>
     new Observable<A>((subscriber) => {
-      const answers$ = defer(() => innerOf(node, 'liveQuery')(query, FOR_CLIENT as never))
+      const answers$ = defer(() =>
+        innerOf(node, 'liveQuery')(query.value as Q, FOR_CLIENT as never),
+      )
       const begin = () => answers$.subscribe(subscriber)
       behind$.subscribe(subscriber)
       return confirmed$.pipe(first()).subscribe({
@@ -53,8 +56,10 @@ export function liveAnswers<C, R, Q, A>(
 }
 
 /** The latest answer to a live query that this server has answered before. It needs no quorum, which may have stopped. */
-export const lastAnswer = <C, R, Q, A>(node: RaftNode<C, R, Q, A>, query: Q): Observable<A> =>
-  innerOf(node, 'liveQuery')(query).pipe(take(1), hideFailureOf(node))
+export const lastAnswer = <C, R, Q, A>(
+  node: RaftNode<C, R, Q, A>,
+  query: CheckedQuery,
+): Observable<A> => innerOf(node, 'liveQuery')(query.value as Q).pipe(take(1), hideFailureOf(node))
 
 /** The failure of a node is not the error of the query, and may quote the data of others. */
 const hideFailureOf = <A>(node: object): MonoTypeOperatorFunction<A> =>

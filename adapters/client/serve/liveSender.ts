@@ -1,14 +1,19 @@
 import { defer, Subscription, type Observable } from 'rxjs'
-import { Stopped } from '../../../lib/protocol/errors.ts'
+import { isRaftError, Stopped } from '../../../lib/protocol/errors.ts'
+import { isObject } from '../../../lib/results/search.ts'
 import { sharedBytes } from '../../../lib/results/sharedBytes.ts'
 import { noMemory } from '../../../lib/support/clientMemory.ts'
-import type { CheckedQuery } from './checkedQuery.ts'
-import type { Refusal } from './checks.ts'
+import type { CheckedQuery, Recheck } from './checkedQuery.ts'
 import { encodeAnswer } from './encodeAnswer.ts'
 import { HeldAnswer } from './heldAnswer.ts'
 import type { StreamTarget } from './streams.ts'
 
-type AnswersTo = (query: unknown) => Observable<unknown>
+type AnswersTo = (query: CheckedQuery) => Observable<unknown>
+
+/** The error of a handler may quote the data of a user, so it needs a check as an answer does. */
+class Thrown {
+  constructor(readonly error: unknown) {}
+}
 
 /**
  * Sends the answers of a live query, one at a time and each after a check. A browser reads its socket however slow
@@ -56,9 +61,9 @@ export class LiveSender {
     this.#phase = 'sending'
     // The check that has left this query counts for its first answer.
     if (phase === 'first') return this.#allow(held)
-    const decision = this.query.check()
-    if (decision instanceof Promise) void decision.then((refusal) => this.#onDecided(held, refusal))
-    else this.#onDecided(held, decision)
+    const recheck = this.query.check()
+    if (recheck instanceof Promise) void recheck.then((it) => this.#onChecked(held, it))
+    else this.#onChecked(held, recheck)
   }
 
   unsubscribe(): void {
@@ -75,15 +80,38 @@ export class LiveSender {
     this.#isComplete = false
     // An answer that comes at once can cause the next switch.
     own.add(
-      defer(() => this.answersTo(this.query.value())).subscribe({
+      defer(() => this.answersTo(this.query)).subscribe({
         next: (answer) => own.closed || this.#onAnswer(answer),
-        error: (error: unknown) => own.closed || this.#fail(error),
+        error: (error: unknown) => own.closed || this.#onError(error),
         complete: () => own.closed || this.#onComplete(),
       }),
     )
   }
 
+  /** A machine may change an object in place while it waits, or fill it for another query. So it waits as bytes. */
   #onAnswer(answer: unknown): void {
+    let kept = answer
+    try {
+      if (isObject(answer)) kept = sharedBytes(answer, () => this.#encode(answer))
+    } catch (error) {
+      return this.#onError(error)
+    }
+    this.#hold(kept)
+  }
+
+  /** Small bytes are a view on a larger buffer, which they must not keep alive. */
+  #encode(answer: unknown): Uint8Array {
+    const bytes = encodeAnswer(this.target.responses.codec, answer)
+    return bytes.length < bytes.buffer.byteLength ? new Uint8Array(bytes) : bytes
+  }
+
+  #onError(error: unknown): void {
+    if (isRaftError(error) && error.retryable) return this.#fail(error)
+    if (this.#phase === 'sent') this.#phase = 'wanted'
+    this.#hold(new Thrown(error))
+  }
+
+  #hold(answer: unknown): void {
     this.#latest?.release()
     const held = (this.#latest = new HeldAnswer(answer))
     this.pump()
@@ -95,11 +123,10 @@ export class LiveSender {
     this.onMore()
   }
 
-  #onDecided(held: HeldAnswer, refusal: Refusal): void {
-    const isWanted = refusal === undefined && !this.#answers.closed
-    if (isWanted && !this.query.hasChanged()) return this.#allow(held)
+  #onChecked(held: HeldAnswer, recheck: Recheck): void {
+    if (recheck === 'same' && !this.#answers.closed) return this.#allow(held)
     held.release()
-    if (!isWanted) return this.#fail(refusal)
+    if (typeof recheck !== 'string') return this.#fail(recheck)
     // The answers so far belong to a query that the check no longer allows.
     this.#latest?.release()
     this.#latest = undefined
@@ -114,17 +141,20 @@ export class LiveSender {
 
   #send({ answer }: HeldAnswer): void {
     const { id, responses, isFull } = this.target
+    if (answer instanceof Thrown) return this.#fail(answer.error)
     if (isFull()) return
     this.#allowed?.release()
     this.#allowed = undefined
     this.#phase = 'sent'
     try {
-      const bytes = sharedBytes(answer, () => encodeAnswer(responses.codec, answer))
+      const bytes = isObject(answer)
+        ? (answer as Uint8Array)
+        : encodeAnswer(responses.codec, answer)
       responses.event(id, 0, bytes, true)
     } catch (error) {
       this.#fail(error)
     }
-    if (this.#isComplete) this.onMore()
+    if (this.#isComplete || this.#latest?.answer instanceof Thrown) this.onMore()
   }
 
   #fail(error: unknown): void {

@@ -1,46 +1,93 @@
-import type { Caller, RequestKind } from './allow.ts'
-import type { Checks, Decision } from './checks.ts'
+import { asAsked } from '../../../node/machines/asAsked.ts'
+import type { Caller } from './allow.ts'
+import type { Checks, Decision, Refusal } from './checks.ts'
 import type { ClientSessions } from './clientSessions.ts'
-import type { ClientRequest } from './requestTable.ts'
+import type { Unchecked } from './decodePiece.ts'
+import type { GuardedRequest } from './requestTable.ts'
 
-type Step = (request: ClientRequest, kind: RequestKind) => Decision
+/** A request that its checks have passed. Only this file can make one, and only its value reaches the node. */
+class Passed {
+  readonly #value: unknown
+  #kept: (() => unknown) | undefined
 
-/** The one place that decides whether a client gets what it asks for. */
+  constructor(
+    readonly request: GuardedRequest,
+    value: unknown,
+    /** Whether a check of the application has had the value, and may still have it. */
+    readonly isWritable: boolean,
+  ) {
+    this.#value = value
+  }
+
+  /** The command, query or topic as its check has left it. */
+  get value(): unknown {
+    return this.#kept === undefined ? this.#value : this.#kept()
+  }
+
+  /** The value in the bytes of the client, unless those may lack what a check has written. */
+  get encoded(): Uint8Array | undefined {
+    return this.isWritable ? undefined : this.request.bytes
+  }
+
+  /** Call it before the request waits, so that a check which has kept the value cannot change it meanwhile. */
+  keep(): this {
+    try {
+      if (this.isWritable) this.#kept ??= asAsked(this.#value, 'kept')
+    } catch {
+      // The codec or the handler reports a value that cannot be read.
+    }
+    return this
+  }
+}
+
+export type { Passed }
+
+export type Verdict = Passed | NonNullable<Refusal>
+
+/** The promise never rejects. */
+export type Ruling = Verdict | Promise<Verdict>
+
+export const isPassed = (ruling: Ruling): ruling is Passed => ruling instanceof Passed
+
+/** The one place that decides whether a client gets what it asks for. Makes a promise only if a step has to wait. */
 export class Permissions {
-  readonly #steps: readonly Step[] = [
-    (request, kind) => this.#checkRelease(request, kind),
-    (request, kind) => this.#checkKind(request, kind),
-    ({ type, head }) => (type === 'propose' ? this.sessions.checkOwner(head.session) : undefined),
-  ]
-
   constructor(
     private readonly checks: Checks,
     private readonly sessions: ClientSessions,
     private readonly caller: Caller,
   ) {}
 
-  /** Goes through the steps from `first` on, until one refuses. Makes a promise only if a step has to wait. */
-  decide(request: ClientRequest, first = 0): Decision {
-    const kind = request.row.needs
-    if (kind === 'nothing') return undefined
-    for (let step = first; step < this.#steps.length; step++) {
-      const decision = this.#steps[step]!(request, kind)
-      if (decision instanceof Promise)
-        return decision.then((refusal) => refusal ?? this.decide(request, step + 1))
-      if (decision !== undefined) return decision
-    }
-    return undefined
+  /** `first` has passed with the same bytes, as the command for which a session was opened. */
+  decide(request: GuardedRequest, sent: Unchecked, first?: Passed): Ruling {
+    const isOld = !this.sessions.hasSecret || request.type === 'session'
+    const decision = isOld
+      ? this.checks.ask('oldClient', request.row.needs, this.caller)
+      : undefined
+    return decision instanceof Promise
+      ? decision.then((refusal) => refusal ?? this.#checkKind(request, sent, first))
+      : (decision ?? this.#checkKind(request, sent, first))
   }
 
-  #checkRelease({ type }: ClientRequest, kind: RequestKind): Decision {
-    const isOld = !this.sessions.hasSecret || type === 'session'
-    return isOld ? this.checks.ask('oldClient', kind, this.caller) : undefined
+  #checkKind(request: GuardedRequest, { draft }: Unchecked, first: Passed | undefined): Ruling {
+    if (first !== undefined) return this.#checkOwner(request, first.value)
+    const decision = this.#ask(request, draft)
+    return decision instanceof Promise
+      ? decision.then((refusal) => refusal ?? this.#checkOwner(request, draft))
+      : (decision ?? this.#checkOwner(request, draft))
   }
 
-  #checkKind(request: ClientRequest, kind: RequestKind): Decision {
-    if (kind === 'commits') return this.checks.ask(kind, this.caller)
+  #ask({ type, row }: GuardedRequest, draft: unknown): Decision {
+    if (row.needs === 'commits') return this.checks.ask(row.needs, this.caller)
     // An old client shows no command yet.
-    if (request.type === 'session' || request.isChecked) return undefined
-    return this.checks.ask(kind, request.value, this.caller)
+    return type === 'session' ? undefined : this.checks.ask(row.needs, draft, this.caller)
+  }
+
+  #checkOwner(request: GuardedRequest, value: unknown): Ruling {
+    const { type, row, head } = request
+    const passed = new Passed(request, value, this.checks.policy.mayWrite[row.needs])
+    const decision = type === 'propose' ? this.sessions.checkOwner(head.session) : undefined
+    if (!(decision instanceof Promise)) return decision ?? passed
+    passed.keep()
+    return decision.then((refusal) => refusal ?? passed)
   }
 }

@@ -39,10 +39,10 @@ export class RequestMemory {
   open({ id, type, bytes }: ClientRequest): Overloaded | undefined {
     const isQuery = type === 'query'
     const argument = bytes.length && memoryOf(bytes, 0, bytes.length, type)
-    // The node copies the argument of a stream.
+    // The listener and the node each copy the argument of a stream.
     const size = isQuery
       ? QUERY + (this.#byId.has(id) ? 0 : argument)
-      : STREAM + 2 * (argument + bytes.length)
+      : STREAM + 3 * argument + 2 * bytes.length
     const holding = new Holding(isQuery ? 'calls' : 'streams')
     const isSmall = this.#open.size < FEW_REQUESTS && size < FEW_BYTES
     if (!holding.resize(size, isSmall ? 'small' : 'large')) return noMemory()

@@ -18,7 +18,7 @@ interface Row {
 }
 
 /** Every request of the protocol. `Permissions` decides each by its row. */
-export const REQUESTS: Readonly<Record<RequestType, Row>> = {
+export const REQUESTS = {
   session: { needs: 'command', keepsOrder: false },
   sessionFor: { needs: 'command', piece: 'command', keepsOrder: false },
   propose: { needs: 'command', field: 'number', piece: 'command', keepsOrder: true },
@@ -31,7 +31,12 @@ export const REQUESTS: Readonly<Record<RequestType, Row>> = {
   cancel: { needs: 'nothing', keepsOrder: false },
   frameLimit: { needs: 'nothing', field: 'number', keepsOrder: false },
   secret: { needs: 'nothing', piece: 'secret', keepsOrder: false },
-}
+} as const satisfies Record<RequestType, Row>
+
+/** The requests that need a check. */
+export type GuardedType = {
+  [T in RequestType]: (typeof REQUESTS)[T]['needs'] extends RequestKind ? T : never
+}[RequestType]
 
 /** What all commands of a frame share. */
 export interface FrameHead {
@@ -39,10 +44,10 @@ export interface FrameHead {
   readonly lowest: number
 }
 
-/** A request as it has arrived. */
-export interface ClientRequest {
-  readonly type: RequestType
-  readonly row: Row
+/** A request as it has arrived. It has no value that the node could run: only `Passed` has one. */
+export interface ClientRequest<T extends RequestType = RequestType> {
+  readonly type: T
+  readonly row: Row & Pick<(typeof REQUESTS)[T], 'needs'>
   readonly id: number
   readonly head: FrameHead
   /** The sequence number of a command, the index at which a stream begins, or a limit. */
@@ -50,11 +55,15 @@ export interface ClientRequest {
   readonly consistency: Consistency
   /** What the client has sent. */
   bytes: Uint8Array
-  /** What the bytes contain, once they are decoded. A check may write into it. */
-  value: unknown
-  /** Whether `value` is that of an earlier request, whose check has allowed it. */
-  isChecked: boolean
 }
+
+export type GuardedRequest = ClientRequest<GuardedType>
+
+/** A request that concerns only its own connection. */
+export type ControlRequest = ClientRequest<Exclude<RequestType, GuardedType>>
+
+export const isGuarded = (request: GuardedRequest | ControlRequest): request is GuardedRequest =>
+  request.row.needs !== 'nothing'
 
 const TYPES: (RequestType | undefined)[] = []
 for (const type of Object.keys(REQUEST) as RequestType[]) TYPES[REQUEST[type]] = type
@@ -62,12 +71,15 @@ for (const type of Object.keys(REQUEST) as RequestType[]) TYPES[REQUEST[type]] =
 export const NO_BYTES = new Uint8Array(0)
 
 /** Reads the next request of a frame, or returns what is wrong with it. */
-export function readRequest(items: ByteReader, head: FrameHead): ClientRequest | string {
+export function readRequest(
+  items: ByteReader,
+  head: FrameHead,
+): GuardedRequest | ControlRequest | string {
   const code = items.u8()
   const id = items.u32()
   const type = TYPES[code]
   if (type === undefined) return `unknown request type ${code}`
-  const row = REQUESTS[type]
+  const row: Row = REQUESTS[type]
   const number = row.field === 'number' ? items.u53() : 0
   const consistency =
     row.field === 'consistency' ? consistencyOf(items.u8(), items.u53()) : 'linearizable'
@@ -76,5 +88,5 @@ export function readRequest(items: ByteReader, head: FrameHead): ClientRequest |
   if (items.isBroken) return 'an item is incomplete'
   if (type === 'propose' && (head.session.index === 0 || head.lowest > number))
     return 'a command without a session or with a wrong sequence number'
-  return { type, row, id, head, number, consistency, bytes, value: undefined, isChecked: false }
+  return { type, row, id, head, number, consistency, bytes } as GuardedRequest | ControlRequest
 }

@@ -1,14 +1,14 @@
 import { ConfigError, isRaftError } from '../../../lib/protocol/errors.ts'
 import { isPending } from '../../../lib/support/commandRules.ts'
 import { ONLY_READS } from '../../../lib/support/onlyReads.ts'
-import type { Allow, Permission } from './allow.ts'
+import type { Allow, Permission, RequestKind } from './allow.ts'
 import type { ClientHandlerOptions } from './handlerOptions.ts'
 
 /** The options of a listener in one form. */
 export interface Policy {
   readonly allow: Allow
   /** Whether a check of the application gets such a value, and so can write into it. */
-  readonly mayWrite: Readonly<Record<'command' | 'query', boolean>>
+  readonly mayWrite: Readonly<Record<RequestKind, boolean>>
   /** A function of `allow`, as the user has named it. */
   readonly nameOf: (name: keyof Allow) => string
   /** What the options leave open, although they restrict something else. */
@@ -45,7 +45,7 @@ export function resolveAllow<C, Q, R>(given: ClientHandlerOptions<C, Q, R>): Pol
   }
   checkAllow(allow)
   const onlyReads = ONLY_READS in allow
-  const mayWrite = { command: !onlyReads, query: !onlyReads }
+  const mayWrite = { command: !onlyReads, query: !onlyReads, watch: !onlyReads, commits: false }
   return { allow, mayWrite, nameOf: (name) => `allow.${name}`, warning: undefined }
 }
 
@@ -71,6 +71,8 @@ function fromDeprecated(options: Options): Policy {
   const mayWrite = {
     command: options.checkCommand !== undefined,
     query: options.checkQuestion !== undefined,
+    watch: false,
+    commits: false,
   }
   return { allow, mayWrite, nameOf: (name) => names[name] ?? name, warning: warningOf(options) }
 }

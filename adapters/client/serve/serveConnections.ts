@@ -100,7 +100,7 @@ function run<C, R, Q, A>(
     const caller = { token: request && tokenOf(request), request, certificate, address }
     const handler = new ClientHandler(connection, listener, new RequestMemory(), caller, name)
     const detector = new HangUpDetector(request?.socket ?? connection.socket, scheduler)
-    handler.onPing = (head) => detector.onPing(head)
+    handler.pongs.onPing = (head) => detector.onPing(head)
     handlers.add(handler)
     signs.set(handler, new SignsOfLife(connection, config))
     entrance.countClients(1)

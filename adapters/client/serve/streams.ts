@@ -6,6 +6,7 @@ import type { Caller } from './allow.ts'
 import { commitsOf } from './commitsOf.ts'
 import type { ClientHandlerOptions } from './handlerOptions.ts'
 import { LogTailer, type WatchSink, type WatchSource } from './logTailer.ts'
+import type { Passed } from './permissions.ts'
 import type { Responses } from './responses.ts'
 
 /** The request of a client that gets the events. */
@@ -17,12 +18,12 @@ export interface StreamTarget extends Pick<WatchSink<unknown>, 'isFull' | 'fail'
 /** Sends the commands in the log from an index on, once it is pumped. */
 export const tailCommits = <C>(
   node: Pick<RaftNode<C, unknown>, 'history' | 'status$' | 'codec'>,
-  from: Index,
+  { request }: Passed,
   target: StreamTarget,
 ): LogTailer<unknown> =>
   tail(
     commitsOf(node),
-    from,
+    request.number,
     target,
     // Entries that the codec cannot decode are sent as they stand in the log.
     ({ command, error }) =>
@@ -33,9 +34,8 @@ export const tailCommits = <C>(
 /** The same for the events of a topic. Index 0 asks for new events only. Throws what `watch` throws. */
 export function tailTopic(
   { watch }: Pick<ClientHandlerOptions<never, never>, 'watch'>,
-  topic: unknown,
+  { value: topic, request: { number: from } }: Passed,
   { request }: Caller,
-  from: Index,
   target: StreamTarget,
 ): LogTailer<unknown> {
   if (watch === undefined) throw new InvalidRequest('this server has no topics to watch')

@@ -1,7 +1,7 @@
 import type { Unsubscribable } from 'rxjs'
 import { Fifo } from '../../../lib/protocol/support/fifo.ts'
 import { clientMemory, Holding } from '../../../lib/support/clientMemory.ts'
-import type { Decision, Refusal } from './checks.ts'
+import { isPassed, type Ruling, type Verdict } from './permissions.ts'
 import type { ClientRequest } from './requestTable.ts'
 
 /** Requests of one connection that may wait for checks: twice what a client has in flight by default. */
@@ -13,7 +13,7 @@ const memoryOf = ({ bytes }: ClientRequest): number => 2_000 + Math.min(4_096, 6
 interface Waiting {
   readonly holding: Holding
   readonly request: ClientRequest
-  decision: Decision
+  ruling: Ruling
   /** Nobody waits for the response any more. */
   isOver: boolean
   readonly onEnd: (() => void) | undefined
@@ -24,7 +24,7 @@ export class WaitingRequests {
   readonly #inOrder = new Fifo<Waiting>()
   #size = 0
 
-  constructor(private readonly onDecided: (request: ClientRequest, refusal: Refusal) => void) {}
+  constructor(private readonly onDecided: (request: ClientRequest, verdict: Verdict) => void) {}
 
   get size(): number {
     return this.#size
@@ -43,18 +43,20 @@ export class WaitingRequests {
   }
 
   /** A cancelled request counts until its check ends, so that a client cannot start checks without limit. */
-  add(request: ClientRequest, decision: Decision, onEnd?: () => void): Unsubscribable {
+  add(request: ClientRequest, ruling: Ruling, onEnd?: () => void): Unsubscribable {
     const holding = new Holding('calls')
     holding.resize(memoryOf(request), 'forced')
-    const waiting: Waiting = { holding, request, decision, isOver: false, onEnd }
+    const waiting: Waiting = { holding, request, ruling, isOver: false, onEnd }
     const { keepsOrder } = request.row
     this.#size++
     if (keepsOrder) this.#inOrder.push(waiting)
-    if (decision instanceof Promise) {
-      void decision.then((refusal) => {
-        waiting.decision = refusal
-        if (keepsOrder) this.#serveInOrder()
-        else this.#serve(waiting)
+    if (isPassed(ruling)) ruling.keep()
+    else if (ruling instanceof Promise) {
+      void ruling.then((verdict) => {
+        waiting.ruling = verdict
+        if (!keepsOrder) this.#serve(waiting)
+        else if (this.#inOrder.first === waiting) this.#serveInOrder()
+        else if (isPassed(verdict)) verdict.keep()
       })
     }
     return { unsubscribe: () => void (waiting.isOver = true) }
@@ -69,14 +71,14 @@ export class WaitingRequests {
 
   #serveInOrder(): void {
     const inOrder = this.#inOrder
-    while (inOrder.first !== undefined && !(inOrder.first.decision instanceof Promise))
+    while (inOrder.first !== undefined && !(inOrder.first.ruling instanceof Promise))
       this.#serve(inOrder.shift()!)
   }
 
-  #serve({ holding, request, decision, isOver, onEnd }: Waiting): void {
+  #serve({ holding, request, ruling, isOver, onEnd }: Waiting): void {
     this.#size--
     holding.release()
     onEnd?.()
-    if (!isOver) this.onDecided(request, decision as Refusal)
+    if (!isOver) this.onDecided(request, ruling as Verdict)
   }
 }

@@ -62,7 +62,7 @@ it.each<[string, (i: number) => number, number]>([
   let between: unknown
   const look = () => void (between = { count, own: [...collect(node.liveQuery(0))] })
   const seen = upTo(150).map((i) =>
-    collect(answersTo(queryOf(i)), (total) => {
+    collect(answersTo({ value: queryOf(i) } as never), (total) => {
       if (count++ === 0) clock.schedule(look)
       return (spend(1), total)
     }),
