@@ -41,7 +41,8 @@ export async function requestWithRetry(
         toClientError,
       )
       if (isRepeatable && isUnknown(outcome)) unknown = outcome
-      else if (!isRetryable(outcome) && !(unknown && isMisread(outcome))) return unwrap(outcome)
+      else if (!isRetryable(outcome) && !(unknown && isMisread(outcome)))
+        return unwrap(isResult(outcome) ? outcome : (unknown ?? outcome))
       outcomes.push(outcome)
     }
     const up = outcomes.filter((it) => !isUnreachable(it))
@@ -103,6 +104,13 @@ const isUnreachable = (error: unknown): error is ClientError =>
 /** Whether the write may have taken effect, or still may. */
 const isUnknown = (outcome: HttpResponse | ClientError): boolean =>
   outcome instanceof ClientError ? outcome.code === 'unknown-outcome' : outcome.status === 504
+
+/** Any other response, such as a 401 or a proxy's 502, tells nothing about earlier attempts. */
+const isResult = (outcome: HttpResponse | ClientError): boolean =>
+  !(outcome instanceof ClientError) && (outcome.status < 400 || RESULTS.includes(outcome.status))
+
+/** Statuses with which the cluster's state answers a write that changes nothing. */
+const RESULTS = [404, 409, 412, 422]
 
 /** An older server may refuse a write that a newer one has carried out, so this tells nothing about earlier attempts. */
 const isMisread = (outcome: HttpResponse | ClientError): boolean =>

@@ -216,6 +216,20 @@ describe('a write with an idempotency key', () => {
     })
     expect(paths.length).toBeGreaterThan(1)
   })
+
+  const afterUnknown = async (status: number) => {
+    const first = await answering(unknown)
+    const second = await answering((_request, response) => void response.writeHead(status).end())
+    return (await requestWithRetry(named, { servers: [first.url, second.url] })).status
+  }
+
+  it.each([401, 403, 413, 429, 500, 502])('a write stays unknown after a %i', async (status) => {
+    expect(await afterUnknown(status)).toBe(504)
+  })
+
+  it.each([204, 404, 412, 422])('the result %i ends the doubt', async (status) => {
+    expect(await afterUnknown(status)).toBe(status)
+  })
 })
 
 describe('a server that does not respond', () => {
