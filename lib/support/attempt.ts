@@ -2,6 +2,8 @@ import type { Outcome } from '../protocol/errors/raftError.ts'
 
 /** A command that a node has got, and has not ended. */
 export interface Attempt {
+  /** The error of an earlier attempt of this node that may have taken effect. */
+  readonly unknownOutcome?: Error | undefined
   /** Drops a command that waits, and returns its outcome. Otherwise the observer will get the outcome. */
   withdraw(): Outcome | undefined
 }

@@ -1,6 +1,7 @@
 import { applications } from './applications.ts'
 import { audits } from './audits.ts'
 import { clients } from './clients.ts'
+import { givenUp } from './givenUp.ts'
 import { schedules } from './schedules.ts'
 import { checks } from './checks.ts'
 import { deploys } from './deploys.ts'
@@ -59,5 +60,6 @@ export const mutants: readonly Mutant[] = [
   ...facts,
   ...replicas,
   ...clients,
+  ...givenUp,
   ...schedules,
 ]

@@ -14,7 +14,7 @@ export interface LeaderInfo {
 /** A request on a connection, until it is answered or the connection is lost. */
 export interface RequestHandler {
   /** The session of a command. */
-  readonly session?: SessionHeader | undefined
+  readonly header?: SessionHeader | undefined
   /** The command, query or topic that it carries. */
   readonly bytes?: Uint8Array | undefined
   /** Writes the request as an item of a frame. */

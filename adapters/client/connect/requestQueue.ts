@@ -16,10 +16,13 @@ export class RequestQueue {
     return this.length + this.#returned.length === 0
   }
 
+  get first(): PendingRequest | undefined {
+    return this.#returned.at(-1) ?? this.#new.first
+  }
+
   /** Removes the first requests while nobody waits for them. They would fill the queue during an outage. */
   dropAbandoned(): void {
-    while ((this.#returned.at(-1) ?? this.#new.first)?.hasObservers === false)
-      this.shift()!.abandon()
+    while (this.first?.hasObservers === false) this.shift()!.abandon()
   }
 
   push(request: PendingRequest): void {

@@ -60,6 +60,11 @@ export class RequestRouter implements PoolOwner, RequestOwner {
   )
   #session = NO_SESSION
   #backoff: Backoff | undefined
+  /**
+   * Commands that set a floor, or lie below one. Later commands wait for their answers: a refused command sets no
+   * floor, and a command that needs a new number must keep its place.
+   */
+  #awaited: PendingProposal<unknown>[] = []
   #inFlight = 0
   #ordinal = 0
 
@@ -75,12 +80,15 @@ export class RequestRouter implements PoolOwner, RequestOwner {
     const { maxWaiting } = this.options
     if (this.pool.route === undefined) this.#queue.dropAbandoned()
     if (this.#queue.length >= maxWaiting) {
-      return new Overloaded(`${maxWaiting} requests wait already: try again later`)
+      const error = new Overloaded(`${maxWaiting} requests wait already: try again later`)
+      return Object.assign(error, { outcome: request.outcome })
     }
     request.ordinal = this.#ordinal++
     const { route } = this.pool
     // The order of queries does not matter.
-    const overtakes = this.#backoff?.holdsCommands === true && request instanceof PendingQuery
+    const overtakes =
+      request instanceof PendingQuery &&
+      (this.#backoff?.holdsCommands === true || this.#isAwaiting())
     if (overtakes && route !== undefined && this.#canSend(route)) this.#send(request, route)
     else this.#queue.push(request)
     if (route === undefined) this.pool.demand()
@@ -176,8 +184,9 @@ export class RequestRouter implements PoolOwner, RequestOwner {
     const { route } = this.pool
     if (route === undefined) return
     while (this.#backoff?.holdsCommands !== true && this.#canSend(route)) {
-      const request = this.#queue.shift()
-      if (request === undefined) return
+      const request = this.#queue.first
+      if (request === undefined || this.#mustWait(request)) return
+      this.#queue.shift()
       if (!request.hasObservers) request.abandon()
       else if (request instanceof PendingProposal && request.session === undefined)
         this.#sendInSession(request, route)
@@ -185,12 +194,25 @@ export class RequestRouter implements PoolOwner, RequestOwner {
     }
   }
 
+  #mustWait(request: PendingRequest): boolean {
+    return this.#isAwaiting() && request instanceof PendingProposal && !request.isBelowFloor
+  }
+
+  #isAwaiting(): boolean {
+    while (this.#awaited.length > 0 && this.#awaited.at(-1)!.phase !== 'sent') this.#awaited.pop()
+    return this.#awaited.length > 0
+  }
+
   #canSend(server: ServerConnection): boolean {
     return this.#inFlight < this.options.maxInFlight && !server.isFull
   }
 
   #send(request: PendingRequest, server: ServerConnection): void {
-    if (request instanceof PendingProposal && this.options.ordered) server.keepOrder()
+    if (request instanceof PendingProposal && this.options.ordered) {
+      server.keepOrder()
+      if (request.trySetFloor(server.capabilities.knowsFloors) || request.isBelowFloor)
+        this.#awaited.push(request)
+    }
     request.phase = 'sent'
     this.#inFlight++
     server.send(request)
@@ -219,7 +241,7 @@ export class RequestRouter implements PoolOwner, RequestOwner {
       write: (writer, id) =>
         knowsOwners ? first.writeSessionRequest(writer, id) : writer.item(REQUEST.session, id, 0),
       opened: (index, term) => {
-        const current = new ClientSession(index, term)
+        const current = new ClientSession(index, term, this.options.ordered)
         this.#queue.restore(this.#endOpening({ phase: 'open', current }))
         this.#pump()
       },

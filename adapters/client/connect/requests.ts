@@ -1,11 +1,5 @@
 import type { Subscriber, Unsubscribable } from 'rxjs'
-import {
-  CommandFailed,
-  CommandTooLarge,
-  InvalidCommand,
-  RaftError,
-  type Outcome,
-} from '../../../lib/protocol/errors.ts'
+import { CommandFailed, RaftError, type Outcome } from '../../../lib/protocol/errors.ts'
 import { SessionExpired } from '../../../lib/protocol/requests/sessions.ts'
 import type { Index, Term } from '../../../lib/protocol/types.ts'
 import type { DeadlineObserver } from '../../../lib/support/deadlines.ts'
@@ -14,7 +8,7 @@ import { CONSISTENCY, REQUEST } from '../protocol/codes.ts'
 import { InvalidRequest, ResultLost, ServerError } from '../protocol/errors.ts'
 import type { FrameWriter } from '../protocol/frameWriter.ts'
 import type { CallTimeout } from './callTimeouts.ts'
-import type { RequestHandler } from './connectionTypes.ts'
+import type { RequestHandler, SessionHeader } from './connectionTypes.ts'
 import type { ClientSession } from './session.ts'
 
 /** `queued`: it waits to be sent. `sent`: an answer may come. `idle`: the router does not have it. */
@@ -76,6 +70,8 @@ export class PendingProposal<R> implements PendingRequest {
   phase: RequestPhase = 'idle'
   refusal: RaftError | undefined
   #sequence = -1
+  /** The header of the latest attempt, if that sets a floor. */
+  #floor: SessionHeader | undefined
   /** Whether an earlier attempt may have taken effect, or may yet. */
   #isInDoubt = false
   #isExpired = false
@@ -95,6 +91,15 @@ export class PendingProposal<R> implements PendingRequest {
     return this.#isInDoubt ? 'unknown' : 'none'
   }
 
+  get header(): SessionHeader | undefined {
+    return this.#floor ?? this.session
+  }
+
+  /** Whether servers may answer that this command needs a new number. */
+  get isBelowFloor(): boolean {
+    return this.session?.isBelowFloor(this.#sequence) === true
+  }
+
   /** Returns whether the caller has to submit the command. */
   addObserver(observer: ProposalObserver<R>): boolean {
     if (this.#end !== undefined) {
@@ -102,11 +107,19 @@ export class PendingProposal<R> implements PendingRequest {
       return false
     }
     this.#observers = this.hasObservers ? [...this.#observers, observer] : [observer]
+    this.#noteInterest()
     return this.phase === 'idle'
   }
 
   removeObserver(observer: ProposalObserver<R>): void {
     if (this.hasObservers) this.#observers = this.#observers.filter((other) => other !== observer)
+    this.#noteInterest()
+  }
+
+  /** Lets the next attempt set a floor, if the order needs one. Returns whether it does. */
+  trySetFloor(knowsFloors: boolean): boolean {
+    this.#floor = this.session?.floorFor(this.#sequence, knowsFloors)
+    return this.#floor !== undefined
   }
 
   /** Gives the command its sequence number. Returns false if the session has none left. */
@@ -152,6 +165,7 @@ export class PendingProposal<R> implements PendingRequest {
   lost(): void {
     this.phase = 'idle'
     this.#isInDoubt = true
+    this.#noteInterest()
   }
 
   applied(result: unknown, index: Index, term: Term): void {
@@ -167,12 +181,13 @@ export class PendingProposal<R> implements PendingRequest {
   /** Returns whether the command has to be sent again. */
   #isRetryable(error: RaftError): boolean {
     this.phase = 'idle'
-    if (error instanceof SessionExpired && !error.wasApplied) return this.#expired(error)
+    if (error instanceof SessionExpired && !error.wasApplied)
+      return error.outcome === 'none' ? this.#neverApplied() : this.#expired(error)
     if (error instanceof ResultLost || error instanceof SessionExpired) {
       this.#finish(error)
       return false
     }
-    if (error.outcome === 'unknown') this.#isInDoubt = true
+    if (error.outcome === 'unknown') this.lost()
     else this.refusal = error
     if (error.retryable || error.outcome === 'unknown') return true
     this.#finish(this.#isInDoubt ? inDoubt(error) : error)
@@ -183,7 +198,15 @@ export class PendingProposal<R> implements PendingRequest {
   fail(error: RaftError): void {
     const all = this.#observers
     this.#observers = NO_OBSERVERS
+    this.#noteInterest()
     for (const observer of all) observer.failed(error)
+  }
+
+  /** No attempt has taken effect, and none can. So the command is sent again under a new number. */
+  #neverApplied(): true {
+    this.#isInDoubt = false
+    this.#release()
+    return true
   }
 
   /**
@@ -205,17 +228,27 @@ export class PendingProposal<R> implements PendingRequest {
     this.phase = 'idle'
     // A check that has failed has decided nothing, so `retry()` asks again.
     if (!isUndecided(end)) this.#end = end
-    this.#release()
+    if (this.#floor !== undefined && isFromLog(end)) this.session?.onFloorApplied(this.#sequence)
+    this.#release(end instanceof RaftError && end.outcome === 'unknown')
     const all = this.#observers
     this.#observers = NO_OBSERVERS
     for (const observer of all) notify(observer, end)
   }
 
-  #release(): void {
+  /** Only a command in doubt can reach the log behind the client's back. */
+  #noteInterest(): void {
+    if (this.#isInDoubt) this.session?.setGivenUp(this.#sequence, !this.hasObservers)
+  }
+
+  #release(mayTakeEffect = false): void {
+    this.session?.setGivenUp(this.#sequence, mayTakeEffect)
     this.session?.release(this.#sequence)
     this.session = undefined
   }
 }
+
+const isFromLog = (end: End<unknown>): boolean =>
+  !(end instanceof RaftError) || (end instanceof CommandFailed && end.index > 0)
 
 const isUndecided = (end: End<unknown>): boolean =>
   end instanceof InvalidRequest && end.hasCheckFailed && end.outcome === 'none'
@@ -262,6 +295,8 @@ export class ResultSubscription<R, T>
   }
 
   onDeadline(): void {
+    // The subscriber may make its next call before it unsubscribes.
+    this.proposal.removeObserver(this)
     this.subscriber.error(this.router.timeoutError(this.proposal, this.timeout.ms))
   }
 
@@ -337,16 +372,7 @@ export class PendingQuery<A> implements PendingRequest {
 function inDoubt(error: RaftError): RaftError {
   if (error instanceof InvalidRequest)
     return new InvalidRequest(error.reason, 'unknown', error.hasCheckFailed)
-  const kind = kindOfRefusal(error)
-  return kind === undefined ? error : new ServerError(kind, error.message, 'unknown', false)
-}
-
-/** The server's code, for an error that is no result from the log. */
-function kindOfRefusal(error: RaftError): string | undefined {
-  if (error instanceof ServerError) return error.kind
-  const isBeforeLog =
-    error instanceof InvalidCommand ||
-    error instanceof CommandTooLarge ||
-    (error instanceof CommandFailed && error.index === 0)
-  return isBeforeLog ? error.code : undefined
+  if (isFromLog(error)) return error
+  const kind = error instanceof ServerError ? error.kind : error.code
+  return new ServerError(kind, error.message, 'unknown', false)
 }

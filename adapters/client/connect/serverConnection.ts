@@ -170,8 +170,8 @@ export class ServerConnection {
   }
 
   /** Writes an item. All items of a turn go out together. */
-  write(handler: Pick<RequestHandler, 'write' | 'session'>, id: number): void {
-    const { session } = handler
+  write(handler: Pick<RequestHandler, 'write' | 'header'>, id: number): void {
+    const { header: session } = handler
     const isOtherSession = session !== undefined && session !== (this.#session ?? session)
     if (isOtherSession || this.#writer.isFull) this.#flush()
     if (session !== undefined) this.#session = session

@@ -31,7 +31,7 @@ export interface Client<C, R, Q, A> {
    *
    * The client sends the command to the leader, and again if a connection or a leader is lost. All
    * subscriptions to one Observable share one command, so `retry()` is safe. Unsubscribing does not withdraw
-   * a command that was sent.
+   * a command that was sent, but it is never applied after a later one.
    *
    * `project` maps what is emitted, faster than `map(project)`. The Observable errors with what it throws.
    *

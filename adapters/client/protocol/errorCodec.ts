@@ -86,7 +86,7 @@ function detailsOf(error: RaftError): readonly unknown[] {
     case 'compacted':
       return [index, firstIndex]
     case 'session-expired':
-      return [session, 'wasApplied' in error && error.wasApplied === true]
+      return [session, 'wasApplied' in error && error.wasApplied === true, error.outcome === 'none']
     case 'rejected':
       return [reason, 'hasCheckFailed' in error && error.hasCheckFailed === true]
     case 'not-replicable':
@@ -124,7 +124,7 @@ function createError(
   message: string,
   details: readonly unknown[],
 ): RaftError | undefined {
-  const [first, second] = details
+  const [first, second, third] = details
   switch (code) {
     case 'not-leader':
       return new NotLeader(typeof first === 'string' ? first : undefined, message)
@@ -141,7 +141,7 @@ function createError(
     case 'compacted':
       return new Compacted(Number(first), Number(second))
     case 'session-expired':
-      return new SessionExpired(Number(first), 'unknown', second === true)
+      return new SessionExpired(Number(first), third === true ? 'none' : 'unknown', second === true)
     case 'rejected':
       return new InvalidRequest(String(first), 'none', second === true)
     case 'not-replicable':

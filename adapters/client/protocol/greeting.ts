@@ -7,6 +7,7 @@ export const GREETING = 0
 
 const FORWARDS = 1
 const ASKS_FOR_PINGS = 2
+const KNOWS_FLOORS = 4
 
 /** What a server can do. It closes the connection at a request that it does not know. */
 export interface Capabilities {
@@ -17,6 +18,8 @@ export interface Capabilities {
   readonly forwards: boolean
   /** It asks a silent client for a ping before it closes the connection, so clients may ping seldom. */
   readonly asksForPings: boolean
+  /** It takes the flag of a floor in the head of a frame. */
+  readonly knowsFloors: boolean
   /** `Infinity` if the server does not tell it. One that does also takes `frameLimit`. */
   readonly maxFrameBytes: number
 }
@@ -27,16 +30,18 @@ export const NO_CAPABILITIES: Capabilities = {
   hasLiveQueries: false,
   forwards: false,
   asksForPings: false,
+  knowsFloors: false,
   maxFrameBytes: Infinity,
 }
 
 export const encodeGreeting = ({ forwards }: Pick<Capabilities, 'forwards'>): number =>
-  (forwards ? FORWARDS : 0) | ASKS_FOR_PINGS
+  (forwards ? FORWARDS : 0) | ASKS_FOR_PINGS | KNOWS_FLOORS
 
 export const decodeGreeting = (bits: number, maxFrameBytes: number): Capabilities => ({
   knowsOwners: true,
   hasLiveQueries: true,
   forwards: (bits & FORWARDS) !== 0,
   asksForPings: (bits & ASKS_FOR_PINGS) !== 0,
+  knowsFloors: (bits & KNOWS_FLOORS) !== 0,
   maxFrameBytes: maxFrameBytes || Infinity,
 })

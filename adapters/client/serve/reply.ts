@@ -1,4 +1,4 @@
-import type { Outcome } from '../../../lib/protocol/errors.ts'
+import { isRaftError, type Outcome } from '../../../lib/protocol/errors.ts'
 import { ATTEMPT, type Attempt } from '../../../lib/support/attempt.ts'
 import type { Index, Term } from '../../../lib/protocol/types.ts'
 import type { SubmitObserver } from '../../../lib/types/node.ts'
@@ -70,7 +70,7 @@ export class ProposalCallback<R> implements SubmitObserver<R> {
 
   failed(error: unknown): void {
     const { later } = this
-    if (this.#tryEnd()) this.sink.failed(this.id, error, later)
+    if (this.#tryEnd()) this.sink.failed(this.id, withDoubt(error, this[ATTEMPT]), later)
   }
 
   abandon(errorFor: (outcome: Outcome) => Error): void {
@@ -82,6 +82,17 @@ export class ProposalCallback<R> implements SubmitObserver<R> {
     this.sink.open.remove(this)
     return (this.#hasEnded = true)
   }
+}
+
+/**
+ * Every release of the client takes an expired session for the answer to its own attempt, and sends the command in a
+ * new one. If this server's earlier attempt may have taken effect, the client must get the error of that attempt.
+ */
+function withDoubt(error: unknown, attempt: Attempt | undefined): unknown {
+  const isExpired = isRaftError(error) && error.code === 'session-expired'
+  const isKnown =
+    !isExpired || error.outcome === 'none' || ('wasApplied' in error && error.wasApplied === true)
+  return isKnown ? error : (attempt?.unknownOutcome ?? error)
 }
 
 /** A result of coordination has the events of topics that the client may not watch. Only servers need them. */

@@ -1,3 +1,4 @@
+import { firstOutstanding } from '../../../lib/protocol/requests/floors.ts'
 import type { Session } from '../../../lib/protocol/requests/sessions.ts'
 import type { Consistency } from '../../../lib/types/node.ts'
 import type { ByteReader } from '../protocol/byteReader.ts'
@@ -86,7 +87,11 @@ export function readRequest(
   const bytes = row.piece === undefined ? NO_BYTES : items.readBytes()
   if (consistency === undefined) return 'unknown consistency level'
   if (items.isBroken) return 'an item is incomplete'
-  if (type === 'propose' && (head.session.index === 0 || head.lowest > number))
+  if (
+    type === 'propose' &&
+    (head.session.index === 0 ||
+      firstOutstanding({ sequence: number, lowest: head.lowest }) > number)
+  )
     return 'a command without a session or with a wrong sequence number'
   return { type, row, id, head, number, consistency, bytes } as GuardedRequest | ControlRequest
 }

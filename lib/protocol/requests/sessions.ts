@@ -14,7 +14,7 @@ export interface RequestHeader {
   readonly session: Session
   /** The command's number in its session, from 0 on. */
   readonly sequence: number
-  /** The client has the results of all commands before this one: servers may drop them. */
+  /** The client has the results of all commands before this one: servers may drop them. It can carry the flag of `floors.ts`. */
   readonly lowest: number
 }
 

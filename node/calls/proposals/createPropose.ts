@@ -1,5 +1,6 @@
 import { Observable, type SchedulerLike } from 'rxjs'
 import { ConfigError, Superseded, Timeout } from '../../../lib/protocol/errors.ts'
+import { firstOutstanding } from '../../../lib/protocol/requests/floors.ts'
 import type {
   RequestHeader,
   Session,
@@ -125,7 +126,12 @@ export function validateRequestId({
 }: RequestId): RequestHeader {
   const { index, term } = session
   const isSession = isCount(index) && index > 0 && isCount(term)
-  if (!isSession || !isCount(sequence) || !isCount(lowest) || lowest > sequence) {
+  if (
+    !isSession ||
+    !isCount(sequence) ||
+    !isCount(lowest) ||
+    firstOutstanding({ sequence, lowest }) > sequence
+  ) {
     const expected =
       'a `session` from node.promises.session(), a `sequence` of 0 or more, and a `lowest` from 0 to `sequence`'
     throw new ConfigError('request', { session, sequence, lowest }, expected)

@@ -25,11 +25,10 @@ export function notifyResult<R>(
   result: EntryResult,
   entryIndex: Index,
 ): void {
-  if (typeof result !== 'object')
-    return notifyFailure(
-      observer,
-      new SessionExpired(entryIndex, 'unknown', result === 'succeeded'),
-    )
+  if (typeof result !== 'object') {
+    const outcome = result === 'belowFloor' ? 'none' : 'unknown'
+    return notifyFailure(observer, new SessionExpired(entryIndex, outcome, result === 'succeeded'))
+  }
   const { index, term } = result
   try {
     if (result.ok) observer.applied(result.result as R, index, term)

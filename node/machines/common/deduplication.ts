@@ -20,9 +20,9 @@ export interface AppliedRequests<C, R> extends AppliedBatch {
 
 /**
  * The result of an entry, or of an earlier one with the same request id. `succeeded` if only that is left of it, and
- * `undefined` if nothing is.
+ * `undefined` if nothing is. `belowFloor` if the request was never applied, and never will be.
  */
-export type EntryResult = CommandResult | 'succeeded' | undefined
+export type EntryResult = CommandResult | 'succeeded' | 'belowFloor' | undefined
 
 export function upgradeFailureIn(applied: AppliedBatch): { readonly error: unknown } | undefined {
   if (applied.batch.kind !== 'noop') return undefined

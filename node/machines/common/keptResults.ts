@@ -10,6 +10,9 @@ export type CommandResult = { readonly index: Index; readonly term: Term } & (
 /** What remains of a dropped result: the command has `succeeded`, or only that it must not be applied again. */
 export type Dropped = 'succeeded' | 'expired'
 
+/** A request without a result: it is applied for the `first` time, or is `belowFloor` and never applied. */
+export type Unapplied = 'first' | 'belowFloor'
+
 export interface KeptResult {
   /** `undefined` once it is dropped. */
   result: CommandResult | undefined
@@ -35,6 +38,8 @@ export class KeptResults {
   readonly #results = new SequenceMap<KeptResult | Dropped>()
   /** Most requests have a higher number, and need no search. */
   #highest = -1
+  /** No request below this number is applied any more, but those that were applied keep their results. */
+  #floor = 0
 
   constructor(
     /** Of all sessions. */
@@ -45,11 +50,10 @@ export class KeptResults {
     public succeeded: NumberRanges = NO_RANGES,
   ) {}
 
-  /** Returns `first` for a request that has yet to be applied. */
-  find(sequence: number): CommandResult | Dropped | 'first' {
+  find(sequence: number): CommandResult | Dropped | Unapplied {
     if (sequence < this.lowest) return includes(this.succeeded, sequence) ? 'succeeded' : 'expired'
-    if (sequence > this.#highest) return 'first'
-    const kept = this.#results.get(sequence) ?? 'first'
+    const kept = sequence > this.#highest ? undefined : this.#results.get(sequence)
+    if (kept === undefined) return sequence < this.#floor ? 'belowFloor' : 'first'
     return typeof kept === 'string' ? kept : forRetry(kept.result!)
   }
 
@@ -67,6 +71,11 @@ export class KeptResults {
     this.#results.removeBelow(lowest, this.budget.free)
     this.lowest = lowest
     if (this.succeeded.length > 0) this.succeeded = NO_RANGES
+  }
+
+  /** Ends the requests below this number that were never applied. */
+  raiseFloor(sequence: number): void {
+    this.#floor = Math.max(this.#floor, sequence)
   }
 
   /** The client has the results below this number. */
@@ -100,9 +109,15 @@ export class KeptResults {
     this.#results.forEach((kept, sequence) => typeof kept !== 'string' && visit(kept, sequence))
   }
 
+  /** A snapshot stores a floor as its `lowest`, which every release reads. */
+  get savedLowest(): number {
+    return Math.max(this.lowest, this.#floor)
+  }
+
   /** A copy, for a snapshot that is written while commands go on. */
   list(): (readonly [sequence: number, CommandResult | Dropped])[] {
-    return Array.from(this.#results, ([sequence, kept]) => [
+    const saved = [...this.#results].filter(([sequence]) => sequence >= this.#floor)
+    return saved.map(([sequence, kept]) => [
       sequence,
       typeof kept === 'string' ? kept : kept.result!,
     ])

@@ -1,11 +1,18 @@
 import type { Acknowledgement } from '../../../lib/protocol/requests/acknowledgements.ts'
+import { firstOutstanding, setsFloor } from '../../../lib/protocol/requests/floors.ts'
 import type {
   RequestHeader,
   Session,
   SessionLimits,
 } from '../../../lib/protocol/requests/sessions.ts'
 import type { Index, Term } from '../../../lib/protocol/types.ts'
-import { KeptResults, type CommandResult, type Dropped, type NumberRanges } from './keptResults.ts'
+import {
+  KeptResults,
+  type CommandResult,
+  type Dropped,
+  type NumberRanges,
+  type Unapplied,
+} from './keptResults.ts'
 import { ResultBudget } from './resultBudget.ts'
 
 export type { CommandResult }
@@ -68,13 +75,13 @@ export class Sessions {
     return record?.term === term ? (record.owner ?? '') : undefined
   }
 
-  /** Returns the known result of a request, what remains of it, or `first` if it was not applied before. */
-  lookup(
-    { session, sequence, lowest }: RequestHeader,
-    index: Index,
-  ): CommandResult | Dropped | 'first' {
+  /** Returns the known result of a request, what remains of it, or that it was not applied before. */
+  lookup(request: RequestHeader, index: Index): CommandResult | Dropped | Unapplied {
+    const { session, sequence } = request
     const record = this.#use(session, index)
     if (record === undefined) return 'expired'
+    if (setsFloor(request)) record.results.raiseFloor(sequence)
+    const lowest = firstOutstanding(request)
     if (lowest > record.results.lowest) record.results.expireBelow(Math.min(lowest, sequence))
     return record.results.find(sequence)
   }
@@ -122,7 +129,7 @@ export class Sessions {
   /** Returns a copy of the present sessions, for a snapshot. */
   list(): SessionWithResults[] {
     return Array.from(this.#records.values(), ({ index, term, limits, used, owner, results }) => {
-      const { lowest, succeeded } = results
+      const { savedLowest: lowest, succeeded } = results
       const session = {
         index,
         term,

@@ -2,7 +2,7 @@ import { VirtualClock } from '../../../../extensions/testing/simulation/time/vir
 import { createServer, type Server } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { setImmediate } from 'node:timers/promises'
-import { BehaviorSubject } from 'rxjs'
+import { BehaviorSubject, filter, pipe } from 'rxjs'
 import { onTestFinished } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
 import type { RaftNode } from 'rxraft'
@@ -66,6 +66,8 @@ interface Dial {
   /** Its bytes vanish, and neither end is told. */
   isDead?: boolean
   readonly cut: () => void
+  /** Holds back the client's bytes, also beyond its end. The returned function delivers them. */
+  readonly stall: () => () => void
 }
 
 /** Three servers and their clients, with real HTTP and WebSockets, on a network in virtual time. */
@@ -76,6 +78,8 @@ export class VirtualSite {
   readonly running = new Map<string, Running>()
   /** Hosts whose packets vanish. */
   readonly unreachable = new Set<string>()
+  /** Servers that the others hear, and that hear nothing. */
+  readonly deaf = new Set<string>()
   speed = FAST
   leader = ''
   /** The server to which `ip_hash` sends the clients. */
@@ -92,6 +96,7 @@ export class VirtualSite {
     private readonly path: Path,
     private readonly options: Partial<ServeWebSocketsOptions<unknown, unknown>>,
     seed: number,
+    private readonly limits: { readonly maxSessions?: number },
   ) {
     this.#random = seeded(seed)
   }
@@ -100,8 +105,9 @@ export class VirtualSite {
     path: Path,
     options: VirtualSite['options'] = {},
     seed = 1,
+    limits: VirtualSite['limits'] = {},
   ): Promise<VirtualSite> {
-    const site = new VirtualSite(path, options, seed)
+    const site = new VirtualSite(path, options, seed, limits)
     onTestFinished(() => IDS.forEach((id) => site.kill(id)))
     for (const id of IDS) site.start(id)
     await site.until(() => site.leader !== '')
@@ -120,11 +126,15 @@ export class VirtualSite {
       members: IDS,
       machine: shop,
       storage: memory(this.#disks.get(id)),
-      transport: this.#peers.join(id),
+      transport: pipe(
+        filter(({ to }) => !this.deaf.has(to)),
+        this.#peers.join(id),
+      ),
       heartbeat: 200,
       electionTimeout: [600, 1_200],
       scheduler: this.clock,
       random: this.#random,
+      ...this.limits,
     }) as unknown as Running['node']
     node.leader$.subscribe((leader) => leader?.id === id && (this.leader = id))
     const http = createServer()
@@ -146,14 +156,14 @@ export class VirtualSite {
     this.running.delete(id)
   }
 
-  readonly client = (options: Partial<ConnectOptions> = {}) => {
+  readonly client = (options: Partial<ConnectOptions> = {}, connectTo = connect) => {
     const dial = (url: string) => this.#dial(new URL(url).hostname)
     class Socket extends WebSocket {
       constructor(url: string, protocols: string[]) {
         super(url, protocols, { createConnection: () => dial(url) as never })
       }
     }
-    const client = connect({
+    const client = connectTo({
       servers: this.path.hosts.map((host) => `ws://${host}/clients`),
       cluster: 'shop',
       insecureTrustNetwork: true,
@@ -228,13 +238,26 @@ export class VirtualSite {
     }
     const toServer = (packet: Buffer | null): void => {
       if (isCut || dial.isDead) return
+      if (held !== undefined) return void held.push(packet)
       const header = path.isProxy ? '\r\nX-Forwarded-For: 127.0.0.1\r\n' : '\r\n'
       if (packet === null) cut()
       else if (far === undefined) tryNext(String(packet).replace('\r\n', header))
       else far.push(packet)
     }
+    let held: (Buffer | null)[] | undefined
+    const stall = () => {
+      held ??= []
+      return (): void => {
+        const packets = held ?? []
+        held = undefined
+        // The end comes later than the bytes before it, so that the server has the time to act on them.
+        for (const packet of packets)
+          if (packet === null) clock.after(1_000, cut)
+          else toServer(packet)
+      }
+    }
     const near = socketTo((bytes) => up.send(bytes, toServer))
-    const dial: Dial = { at: clock.now(), host, up, cut, isDead: this.unreachable.has(host) }
+    const dial: Dial = { at: clock.now(), host, up, cut, stall, isDead: this.unreachable.has(host) }
     this.dials.push(dial)
     return near
   }

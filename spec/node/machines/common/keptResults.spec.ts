@@ -3,6 +3,7 @@ import fc from 'fast-check'
 import { Table } from 'rxraft/table'
 import { describe, expect, it } from 'vitest'
 import { LATEST_LEVEL } from '../../../../lib/protocol/levels.ts'
+import { FLOOR } from '../../../../lib/protocol/requests/floors.ts'
 import { createApplication } from '../../../../node/machines/reducer/application.ts'
 import { released } from '../../../../tools/rig/released.ts'
 import { MIB, RequestLog } from './requestLog.ts'
@@ -130,7 +131,19 @@ it('acknowledged results leave nothing in a snapshot, and a request that was lef
   expect(log.applied.slice(99)).toEqual(['97'])
 })
 
-it('any log gives the same state as in 0.6, whichever results are dropped and whichever release reads a snapshot', () => {
+it('a floor ends the earlier requests that were never applied, and keeps the results of the others', () => {
+  const log = new RequestLog((command) => command)
+  const session = log.open()
+  log.send(session, 0, 'first')
+  log.send(session, 2, 'floor', FLOOR)
+  const retries = () => times(3, (i) => log.send(session, i, 'late'))
+  expect(retries()).toMatchObject([{ result: 'first' }, 'belowFloor', { result: 'floor' }])
+  log.restart()
+  expect(retries()).toMatchObject([undefined, undefined, { result: 'floor' }])
+  expect(log.applied).toEqual(['first', 'floor'])
+})
+
+it('any log gives the same state as in 0.6, also with floors, whichever results are dropped and whichever release reads a snapshot', () => {
   // This counts as 6 MiB, and takes no time to store, because a symbol cannot be.
   const large = [Symbol(), TEXT.repeat(6)]
   const resultOf = (command: string) => (command.endsWith('large') ? large : command)
@@ -139,6 +152,7 @@ it('any log gives the same state as in 0.6, whichever results are dropped and wh
     session: fc.nat(2),
     sequence: fc.nat(6),
     lowest: fc.constantFrom(0, 0, 0, 1, 3),
+    floor: fc.constantFrom(0, 0, 0, 0, 0, 0, 0, FLOOR),
   })
   let dropped = 0
   const property = fc.property(fc.array(step, { minLength: 60, maxLength: 90 }), (steps) => {
@@ -146,11 +160,13 @@ it('any log gives the same state as in 0.6, whichever results are dropped and wh
       const log = new RequestLog(resultOf, create)
       const open = () => log.open({ sessions: 3, results: 4, entries: 15 })
       const sessions = times(3, open)
-      steps.forEach(({ kind, session, sequence, lowest }, i) => {
+      steps.forEach(({ kind, session, sequence, lowest, floor }, i) => {
         if (kind === 'open') sessions[session] = lowest > 1 ? open() : sessions[session]!
         else if (kind === 'acknowledge') log.acknowledge(sessions[session]!, sequence)
         else if (kind === 'restart') log.restart(lowest > 1 ? createOld : create)
-        else if (log.send(sessions[session]!, sequence, `${i} ${kind}`, lowest) === 'succeeded')
+        else if (
+          log.send(sessions[session]!, sequence, `${i} ${kind}`, floor + lowest) === 'succeeded'
+        )
           dropped++
       })
       return [log.applied, log.app.facts.skipped.piece()]
