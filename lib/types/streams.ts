@@ -116,7 +116,7 @@ export interface MachineStreams<S, C, Q, A, R = unknown> {
   readonly state$: Observable<S>
   /**
    * Emits a value of a reducer's present state, and then each one that differs by `isEqual` (default: `Object.is`).
-   * Commands that are applied together make one change. Do not change the values.
+   * Commands that are applied together make one change, which comes before their results. Do not change the values.
    *
    * Errors with `NoState` at a witness, and with `ConfigError` for a durable machine: use `liveQuery` there.
    *
