@@ -29,7 +29,7 @@ import type { Located } from './reader.ts'
 import { releaseFiles } from './libsql/releaseFiles.ts'
 import { Stage } from './files/stage.ts'
 import type { ReadonlyDatabase, SqliteOptions } from './types.ts'
-import { SCHEMA, UsedTables } from './statements/usedTables.ts'
+import { UsedTables, type Cause } from './statements/usedTables.ts'
 import { Waits } from './files/waits.ts'
 import type { Writer } from './writer.ts'
 
@@ -99,6 +99,7 @@ export function localMachine<C, R, Q, A>(
   const read: Read = (use) =>
     exchange === undefined ? current().read(use) : exchange.then(() => current().read(use))
   const used = new UsedTables()
+  const write = writerOf(current, used)
   // An error of a query fails that query, but one of a fingerprint would stop the node.
   const fingerprint = () => {
     const take = (db: ReadonlyDatabase) => options.fingerprint!(db)
@@ -123,17 +124,17 @@ export function localMachine<C, R, Q, A>(
       path = location.path = given
     },
     apply: (entries, context) =>
-      current().write(
-        (writer) =>
-          used.write(writer.guard, entries.at(-1)?.index, () => writer.apply(entries, context)),
+      write(
+        { index: entries.at(-1)?.index },
+        (writer) => writer.apply(entries, context),
         context && againOf(entries, context),
       ),
-    upgrade: (version, entry) => {
-      if (entry !== undefined) used.written.set(SCHEMA, entry.index)
-      return current().write((writer) => tryUpgrade(writer, version, entry))
-    },
-    changes: () => current().write((writer) => writer.changes()),
-    rehearse: (from, to) => current().write((writer) => writer.rehearse(from, to)),
+    upgrade: (version, entry) =>
+      write({ index: entry?.index, isMigration: true }, (writer) =>
+        tryUpgrade(writer, version, entry),
+      ),
+    changes: () => write({}, (writer) => writer.changes()),
+    rehearse: (from, to) => write({}, (writer) => writer.rehearse(from, to)),
     commit: (rows) => current().commit(rows),
     sync: () => current().sync(),
     ...(options.query && { query: queryOf(options, read, used) }),
@@ -150,6 +151,17 @@ export function localMachine<C, R, Q, A>(
     },
     close,
   }
+}
+
+/** The one way to the writer, so that every run of a write notes its tables, also one that is repeated after a shortage. */
+function writerOf<C, R>(current: () => DatabaseFile<C, R>, used: UsedTables) {
+  type Work<T> = (writer: Writer<C, R>) => T
+  const noting =
+    <T>(cause: Cause, work: Work<T>): Work<T> =>
+    (writer) =>
+      used.write(writer.guard, cause, () => work(writer))
+  return <T>(cause: Cause, work: Work<T>, again = work) =>
+    current().write(noting(cause, work), noting(cause, again))
 }
 
 type Read = <T>(use: (db: ReadonlyDatabase, guard: Guard) => T) => T | Promise<T>

@@ -61,10 +61,10 @@ async function expectRuns(
 }
 
 /** A worker thread needs the compiled package. */
-async function inThread(): Promise<Counted> {
+async function inThread(path = temporaryPath(), module = MODULE): Promise<Counted> {
   const { href } = new URL('../../../dist/machine/sqlite.js', import.meta.url)
   const built = (await import(href)) as { sqlite: typeof sqlite }
-  return built.sqlite<string, unknown, string, Result>(temporaryPath(), MODULE)
+  return built.sqlite<string, unknown, string, Result>(path, module)
 }
 
 const KINDS = [...drivers, 'a worker thread' as const]
@@ -93,19 +93,53 @@ it.each(KINDS)(
   },
 )
 
+const besideQueues = (own = options): Counted =>
+  combine({ app: sqlite(temporaryPath(), own), ...coordination }, { main: 'app' })
+
+const ADD = 'insert into other values (1)'
+
+/** Each way in which a row gets into the table `other`. Restores and repairs need three servers, and follow below. */
+const WRITES: Record<string, (node: Awaited<ReturnType<typeof start>>) => Promise<unknown>> = {
+  'a command': (node) => node.apply(ADD),
+  'a command that is repeated for lack of space': (node) =>
+    expect(node.apply(`${ADD} -- full 1`)).resolves.toBe(1),
+  'a command that is repeated twice': (node) =>
+    expect(node.apply(`${ADD} -- full 2`)).resolves.toBe(2),
+  'a batch that is repeated for a later command': (node) =>
+    Promise.all([node.apply(ADD), node.apply('select 1 -- full 1')]),
+  'a transaction that is repeated for a later batch': (node) =>
+    node.apply(ADD).then(() => node.apply('select 1 -- full 1')),
+  'a batch with a command that fails after a write': (node) =>
+    Promise.allSettled([node.apply(ADD), node.apply('delete from other; select nothing')]),
+}
+
+describe.each(KINDS)('with %s, a live query sees the row of', (kind) => {
+  const machines: [string, () => Counted | Promise<Counted>, boolean][] = [
+    ['with pureQueries', () => create(kind), true],
+  ]
+  if (kind !== 'a worker thread')
+    machines.push(['beside queues', () => besideQueues({ ...options, driver: kind }), false])
+
+  it.each(machines)('every path that writes, %s', async (_, machineOf, pureQueries) => {
+    const node = await start(await machineOf(), { pureQueries })
+    const counts = collect(node.liveQuery('select n from other'), ({ rows }) => rows.length)
+    await expect.poll(() => counts, patience).toEqual([0])
+    for (const [i, [path, write]] of Object.entries(WRITES).entries()) {
+      await write(node)
+      await expect.poll(() => counts.at(-1), { ...patience, message: path }).toBe(i + 1)
+    }
+  })
+})
+
 it.each([false, true])(
-  'a job reruns no query of the application (pureQueries: %s)',
+  'a job reruns only the queries of the application that may read the clock (pureQueries: %s)',
   async (pureQueries) => {
-    const machine = combine(
-      { app: sqlite(temporaryPath(), options), ...coordination },
-      { main: 'app' },
-    )
-    const node = await start(machine, { pureQueries })
+    const node = await start(besideQueues(), { pureQueries })
     const queue = coordinate(node as never).queue('mails')
     // The first job creates the table of jobs.
     await queue.add(0)
     const sources = ['users', 'other', 'search']
-    await expectRuns(node, sources, () => queue.add(1), [])
+    await expectRuns(node, sources, () => queue.add(1), pureQueries ? ['search'] : sources)
     await expectRuns(
       node,
       sources,
@@ -115,11 +149,17 @@ it.each([false, true])(
   },
 )
 
-it('a migration reruns every query', async () => {
+it.each(KINDS)('with %s, a migration reruns every query', async (kind) => {
   const [path, storage] = [temporaryPath(), memory()]
-  await (await start(sqlite(path, options), {}, storage)).stop()
-  const migrations = [...options.migrations!, 'insert into other values (1)']
-  const node = await start(sqlite(path, { ...options, migrations }), { pureQueries: true }, storage)
+  const driver = kind === 'a worker thread' ? {} : { driver: kind }
+  await (await start(sqlite(path, { ...options, ...driver }), {}, storage)).stop()
+  const migrations = [...options.migrations!, ADD]
+  const source = `export * from '${MODULE.href}'; export const migrations = ${JSON.stringify(migrations)}`
+  const next: Counted =
+    kind === 'a worker thread'
+      ? await inThread(path, new URL(`data:text/javascript,${encodeURIComponent(source)}`))
+      : sqlite(path, { ...options, ...driver, migrations })
+  const node = await start(next, { pureQueries: true }, storage)
   await expectRuns(node, TRACKED, () => node.promises.upgrade(), TRACKED)
 })
 

@@ -8,13 +8,20 @@ import { DATE_FUNCTIONS } from './rules.ts'
 import { statementsOf } from './tokens.ts'
 
 /** Every query reads this name. Those of tables are in lower case. */
-export const SCHEMA = 'SCHEMA'
+const SCHEMA = 'SCHEMA'
 
 const nameOfPart = (part: string): string => `PART ${part}`
 
 /** What changes without a statement that names it. */
 const VOLATILE =
   /^(_rxraft|dbstat$|pragma_|sqlite_(?!schema$|master$)|current_(time|date|timestamp)$|random(blob)?$)/
+
+/** What a write belongs to. */
+export interface Cause {
+  /** Its last entry. Without one, it changes nothing that a query sees. */
+  readonly index?: Index | undefined
+  readonly isMigration?: boolean
+}
 
 interface Reach {
   readonly tables: readonly string[]
@@ -42,13 +49,14 @@ export class UsedTables {
     return { result, names, assumesPurity }
   }
 
-  /** Runs the commands up to the entry at `index`. */
-  write<T>(guard: Guard, index: Index | undefined, apply: () => T): T {
-    if (index === undefined) return apply()
-    const [results, usage] = this.#isWanted ? guard.watch(apply) : [apply()]
+  /** Runs a write, and notes its tables. A migration counts for all. */
+  write<T>(guard: Guard, { index, isMigration }: Cause, work: () => T): T {
+    if (index === undefined) return work()
+    const [result, usage] = this.#isWanted && !isMigration ? guard.watch(work) : [work()]
+    // A repeated transaction runs its earlier entries again.
     for (const name of usage ? this.#writtenIn(guard, usage) : [SCHEMA])
-      this.written.set(name, index)
-    return results
+      this.written.set(name, Math.max(index, this.written.get(name) ?? 0))
+    return result
   }
 
   #writtenIn(guard: Guard, { statements, parts }: Usage): readonly string[] {

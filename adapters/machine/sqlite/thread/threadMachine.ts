@@ -18,7 +18,6 @@ import {
   type WorkerData,
 } from './messages.ts'
 import type { Located } from '../reader.ts'
-import { SCHEMA } from '../statements/usedTables.ts'
 import type { Methods } from '../worker.ts'
 
 type Thread = Calls<Uint8Array, Uint8Array>
@@ -56,27 +55,28 @@ function startWorker(source: string, workerData: WorkerData): Worker {
   }
 }
 
-/** Each reply to commands says what they have written, so the node knows that when it reports them. */
+/** Each reply to commands or a migration says what they have written, so the node knows that when it reports them. */
 function trackedCalls<C, R, Q, A>(
   thread: () => Thread | undefined,
 ): Pick<Located<C, R, Q, A>, 'apply' | 'upgrade' | 'query'> {
   const written = new Map<string, number>()
+  const noted = <T>([reply, names]: readonly [T, readonly (readonly [string, number])[]]): T => {
+    for (const [name, index] of names) written.set(name, index)
+    return reply
+  }
   return {
     apply: async (entries, context) => {
-      const [results, names] = await call(
+      const reply = await call(
         thread(),
         'apply',
         encodeEntries(entries),
         context?.version,
         context?.seal,
       )
-      for (const [name, index] of names) written.set(name, index)
-      return (decode(results) as Packed[]).map(unpack<R>)
+      return (decode(noted(reply)) as Packed[]).map(unpack<R>)
     },
-    upgrade: async (version, entry) => {
-      if (entry !== undefined) written.set(SCHEMA, entry.index)
-      return unpack<void>(await call(thread(), 'upgrade', version, entry))
-    },
+    upgrade: async (version, entry) =>
+      unpack<void>(noted(await call(thread(), 'upgrade', version, entry))),
     query: withTracking((query: Q) => call(thread(), 'query', query) as Promise<A>, {
       written,
       query: (query, isPure) => call(thread(), 'track', query, isPure),
