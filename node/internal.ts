@@ -6,6 +6,8 @@ export type { Row as BoundaryRow, RowsOf as BoundaryRows } from '../lib/boundary
 export { bareOf, ownWrapper } from '../lib/contracts/bare.ts'
 export { RAFT_OPTION_NAMES } from '../lib/options/names.ts'
 export { optionCheck, type OptionCheck, type OptionNames } from '../lib/options/optionCheck.ts'
+export { keptOutBy } from '../lib/protocol/corrections.ts'
+export { LATEST_LEVEL } from '../lib/protocol/levels.ts'
 export { isCaughtUp, isReady } from '../lib/protocol/reads.ts'
 export { askInSteps } from '../lib/support/askInSteps.ts'
 export { IS_DEFAULT_TIMEOUT, linkDelays } from '../lib/support/linkDelay.ts'

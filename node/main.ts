@@ -99,6 +99,7 @@ export type {
   RaftNode,
   RequestId,
   CallCounts,
+  DueSeal,
   ReadCounts,
   RoleName,
   RoleStatus,
@@ -114,6 +115,7 @@ export { whyLeaderless } from './notices/whyLeaderless.ts'
 export { raft, raft$ } from './raft.ts'
 export { contextOf } from './streams/contexts.ts'
 export { ConsumerBehind } from './streams/consumerBehind.ts'
+export type { Correction } from '../lib/protocol/corrections.ts'
 export type * from '../lib/types/streams.ts'
 export type * from '../lib/types/toolTypes.ts'
 export { restoreCluster } from './backup/restoreCluster.ts'

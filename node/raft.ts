@@ -16,6 +16,7 @@ import { createRepair } from './comparison/createRepair.ts'
 import { askMembers } from './versions/askMembers.ts'
 import { createSeal, sealWhenReady } from './versions/createSeal.ts'
 import { createVerify } from './comparison/createVerify.ts'
+import { LevelStatus } from './versions/levelStatus.ts'
 import { markFailedUpgrades } from './versions/markFailedUpgrades.ts'
 import { markPartVersions } from './versions/markPartVersions.ts'
 import { upgradeWhenReady, type Awaited } from './versions/versions.ts'
@@ -123,6 +124,7 @@ function assemble<S, C, R, Q, A>(
   // Only a reducer has its clock by now. A database may go back to version 0.2 until a caller seals it.
   const needsNoSeal = () =>
     protocol.machine?.hasClock !== true || allows(driver.facts().seal, 'stamps')
+  const levels = new LevelStatus(() => driver.facts().seal)
 
   const effects = [
     withUsedCommands(driver.apply),
@@ -137,6 +139,7 @@ function assemble<S, C, R, Q, A>(
     ),
     on('results', markPartVersions(options.machine, driver, scheduler)),
     on('all', sealWhenReady(needsNoSeal, scheduler)),
+    on('all', levels.askWhileDue(scheduler)),
     secondCluster(scheduler),
     on(
       'snapshots',
@@ -161,6 +164,7 @@ function assemble<S, C, R, Q, A>(
   const askedLevels = new Set<number>()
   return {
     askedLevels,
+    levels,
     settings,
     adapters,
     driver,
@@ -184,6 +188,7 @@ function assemble<S, C, R, Q, A>(
           uses(settings.protocol, 'rulesByLevel')
             ? driver.facts().seal
             : Math.min(driver.facts().seal, Math.max(0, ...askedLevels)),
+        reportUse: (use, isUsed$) => levels.follow(core, use, isUsed$),
         restoredAt: () => restoreBefore(core.state.term),
         maxCommandBytes: settings.maxCommandBytes,
         openSession: (owner) => createSession(core, limits, settings.proposeTimeout, owner),
@@ -241,6 +246,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
       status(
         () => driver.facts().sessions.size,
         () => driver.version(),
+        parts.levels.fieldsAt,
       ),
     ),
     commits$: core.resultSteps$.pipe(commits<C, R>()),

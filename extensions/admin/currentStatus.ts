@@ -14,6 +14,9 @@ export function currentStatus({ status$ }: Pick<AnyNode, 'status$'>): Status {
   throw new Refusal(unavailable('stopped', `the node is stopped${reasonOf(failure)}`))
 }
 
+export const isWitness = (node: Pick<AnyNode, 'id' | 'status$'>): boolean =>
+  currentStatus(node).members.witnesses?.includes(node.id) === true
+
 /** The value that a stream replays. */
 export function latestOf<T>(value$: Observable<T> | undefined): T | undefined {
   let latest: T | undefined

@@ -2,6 +2,7 @@ import { backupRoutes, type BackupServices } from './http/backupRoute.ts'
 import { consumerRoutes } from './http/consumerRoutes.ts'
 import { memberRoutes, type MemberServices } from './http/memberRoutes.ts'
 import { pageRoutes, type PageServices } from './http/pageRoutes.ts'
+import { sealRoute } from './http/sealRoute.ts'
 import { stateRoutes } from './http/stateRoutes.ts'
 import { statusRoutes, type StatusServices } from './http/statusRoutes.ts'
 import { votersRoute } from './membership/votersRoute.ts'
@@ -18,6 +19,7 @@ export const nodeRoutes = (services: NodeServices): Routes => ({
   ...memberRoutes(services),
   ...votersRoute(services),
   ...stateRoutes(services),
+  ...sealRoute(services),
   ...consumerRoutes(services),
   ...backupRoutes(services),
 })

@@ -347,6 +347,7 @@ const query = byType<QueryType>({
     after: optional(text(0, MAX_NAME_LENGTH)),
   }),
   hasSchedules: object,
+  hasCronJobs: object,
   dueSchedules: fields({ now: time, from: listOf(count) }),
   origins: object,
   space: object,

@@ -516,6 +516,8 @@ interface Queries {
   storedSchedules: [Named & { limit: number; after?: string | undefined }, EncodedSchedule[]]
   /** Whether the cluster has any stored schedule. */
   hasSchedules: [object, boolean]
+  /** Whether it has any schedule that processes subscribe to. */
+  hasCronJobs: [object, boolean]
   /** The first schedules that are `ahead` of this clock, the first `due` ones from a `next` and `number` on, and the first later time. */
   dueSchedules: [
     { now: number; from: readonly number[] },

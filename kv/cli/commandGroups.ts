@@ -3,7 +3,7 @@ import type { Command } from 'commander'
 /** The headings of `rxraft --help`, with their commands. */
 const GROUPS: Readonly<Record<string, string>> = {
   'Monitor a running cluster:': 'status top leader debug',
-  'Manage a running cluster:': 'members transfer snapshot compare repair upgrade',
+  'Manage a running cluster:': 'members transfer snapshot compare repair upgrade seal',
   'Jobs, locks and consumers:': 'queues jobs schedules locks consumers',
   'Back up and restore:': 'backup restore',
   'Examine files on disk:': 'inspect verify log',

@@ -18,6 +18,7 @@ import { addPromoteCommand } from './directory/promoteCommand.ts'
 import { addRecoverCommand } from './directory/recoverCommand.ts'
 import { addRestoreCommand } from './directory/restoreCommand.ts'
 import { addServeCommand } from './serve/serveCommand.ts'
+import { addSealCommand } from './cluster/sealCommand.ts'
 import { addStateCommands } from './cluster/stateCommands.ts'
 import { addStatusCommand } from './cluster/statusCommand.ts'
 import { addTopCommand } from './cluster/topCommand.ts'
@@ -61,6 +62,7 @@ export function createProgram(io: Io, exit: (code: number) => void, file: string
   addDebugCommand(program, io)
   addClusterCommands(program, io, exit)
   addStateCommands(program, io, exit)
+  addSealCommand(program, io)
   addCoordinationCommands(program, io)
   addConsumerCommands(program, io)
   addBackupCommands(program, io)

@@ -39,7 +39,10 @@ function adviceFor(error: unknown): string | undefined {
   if (error instanceof ClientError && error.code === 'unreachable') {
     return "Start a server there, or name others with '--servers' or RXRAFT_SERVERS"
   }
-  if (error instanceof HttpError && error.code === 'upgrade-blocked')
+  if (
+    (error instanceof HttpError || error instanceof RaftError) &&
+    error.code === 'upgrade-blocked'
+  )
     return 'UpgradeBlocked: run this command again when the deploy is complete'
   const isLeaderless =
     error instanceof HttpError && error.status === 503 && LEADERLESS.includes(error.code)

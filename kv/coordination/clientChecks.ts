@@ -89,6 +89,7 @@ const FOR_SERVERS: Partial<Record<string, string>> = {
   advanceSchedules: 'only servers fire schedules',
   dueSchedules: 'only servers fire schedules',
   hasSchedules: 'only servers fire schedules',
+  hasCronJobs: 'only servers look at all schedules',
   origins: 'only servers list processes',
   space: 'only servers measure their space',
   surplus: 'only servers measure their space',

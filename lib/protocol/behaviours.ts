@@ -69,6 +69,8 @@ const BEHAVIOURS = {
   unkeptStateNotices: 'hasAllBehaviours',
   /** `upgrade` asks the members before it refuses a version, also if none is known to have newer code. */
   versionsBeforeRefusal: 'hasAllBehaviours',
+  /** The status has the level, and the seal that is due. A marble test may compare a whole status. */
+  levelInStatus: 'hasAllBehaviours',
 } as const satisfies Record<string, keyof Switches>
 
 /** The only reader of these settings, so that the record above is complete. ESLint checks that. */

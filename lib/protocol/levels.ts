@@ -3,7 +3,7 @@
  * have the same rules and formats for it. See docs/internals/comparison.md#levels.
  */
 
-/** The level from which each rule or format counts. All changes between two releases share one level. */
+/** The level from which each rule or format counts. All changes between two releases share one level, which has a row in `corrections.ts`. */
 const LEVELS = {
   // Release "0.2 with replicas".
   stamps: 1,

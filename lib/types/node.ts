@@ -1,4 +1,5 @@
 import type { Observable, SchedulerLike, Subscription } from 'rxjs'
+import type { Correction } from '../protocol/corrections.ts'
 import type { Difference } from '../protocol/state/comparison.ts'
 import type { Fingerprint } from '../protocol/events.ts'
 import type { Session } from '../protocol/requests/sessions.ts'
@@ -120,6 +121,10 @@ export interface Status {
   readonly machineVersion: number
   /** The highest version in the code of this server, and of each member that has named its own. */
   readonly versions: Readonly<Record<NodeId, number>>
+  /** The level of rxraft's rules that this server has applied: see `seal`. Missing at a witness, and in a marble test. */
+  readonly level?: number
+  /** Set while a seal would correct something that this cluster uses. */
+  readonly seal?: DueSeal
   /** Set while this server differs from others. It then refuses reads and commands with `Diverged`: see `repair`. */
   readonly difference: Difference | undefined
   /** The latest fingerprint of this server's state; `undefined` before the first one. */
@@ -137,6 +142,17 @@ export interface Status {
    * While it names any, propose only what makes room.
    */
   readonly full: readonly NodeId[]
+}
+
+/** A seal that would bring corrections. */
+export interface DueSeal {
+  /** The lowest level that has all of them. */
+  readonly level: number
+  readonly corrections: readonly Correction[]
+  /** The last release that could not run in the cluster afterwards, such as `0.6`. */
+  readonly keepsOut: string
+  /** The members whose release lacks the level, or that have not answered since this server started. */
+  readonly waitsFor: readonly NodeId[]
 }
 
 /** Numbers of queries, by consistency. */

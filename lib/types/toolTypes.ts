@@ -62,6 +62,8 @@ export interface NodeTools {
   restoredAt(): number | undefined
   /** The level of `seal` that this server has applied. In a marble test, at most the level that its own `seal` was called with. */
   level(): number
+  /** Says whether the cluster has schedules, for `status.seal`. The node subscribes only if a seal could correct them. */
+  reportUse(use: 'schedules', isUsed$: Observable<boolean>): void
   /** The option of that name. */
   readonly maxCommandBytes: number
   /** Estimates the memory that `msgpack()` takes to decode these bytes. Throws for bytes that no client may send. */

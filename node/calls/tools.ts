@@ -24,6 +24,7 @@ export const createTools = (
     report,
     restoredAt,
     level,
+    reportUse,
     maxCommandBytes,
     openSession,
     ownerOf,
@@ -37,6 +38,7 @@ export const createTools = (
     | 'report'
     | 'restoredAt'
     | 'level'
+    | 'reportUse'
     | 'maxCommandBytes'
     | 'openSession'
     | 'ownerOf'
@@ -52,6 +54,7 @@ export const createTools = (
   report,
   restoredAt,
   level,
+  reportUse,
   maxCommandBytes,
   openSession,
   ownerOf,

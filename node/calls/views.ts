@@ -53,22 +53,30 @@ export const removed: OperatorFunction<State, Index> = pipe(
 export function status(
   countSessions: () => number,
   machineVersion: () => number = () => 0,
+  levelsAt: (state: State) => Levels = () => NO_LEVELS,
 ): OperatorFunction<State, Status> {
   const detailsOf = lastDetails()
   // A server has several subscribers, and each gets every step.
-  let latest: { readonly state: State; readonly status: Status } | undefined
+  let latest:
+    { readonly state: State; readonly levels: Levels; readonly status: Status } | undefined
   return pipe(
     map((state) => {
       const [sessions, version] = [countSessions(), machineVersion()]
-      const known = latest?.state === state ? latest.status : undefined
+      const levels = levelsAt(state)
+      const known = latest?.state === state && latest.levels === levels ? latest.status : undefined
       if (known?.sessions === sessions && known.machineVersion === version) return known
-      latest = { state, status: statusOf(state, sessions, version, detailsOf(state)) }
+      const status = Object.assign(statusOf(state, sessions, version, detailsOf(state)), levels)
+      latest = { state, levels, status }
       return latest.status
     }),
     // The state has a log, which must not outlive its compaction.
     finalize(() => (latest = undefined)),
   )
 }
+
+type Levels = Pick<Status, 'level' | 'seal'>
+
+const NO_LEVELS: Levels = {}
 
 type Details = Required<Pick<Status, 'versions' | 'snapshots' | 'fingerprint'>>
 

@@ -18,7 +18,9 @@ export type Labels = Readonly<Record<string, string>>
 
 /** Gives the metrics the names and units of Prometheus. */
 export const familiesOf = (metrics: Metrics): Family[] =>
-  [gauges, counters, histograms, ofPeers, ofClients, ofConsumers].flatMap((some) => some(metrics))
+  [gauges, ofLevel, counters, histograms, ofPeers, ofClients, ofConsumers].flatMap((some) =>
+    some(metrics),
+  )
 
 const family =
   (type: Family['type'], suffix: string) =>
@@ -47,6 +49,18 @@ const gauges = ({ id, role, leader, ...now }: Metrics): Family[] => [
   gauge('disk_full', 'Whether the disk refuses writes.', Number(now.isDiskFull)),
   gauge('damaged_folders', 'Times that this replica has set files aside.', now.damagedFolders),
 ]
+
+function ofLevel({ level, seal }: Metrics): Family[] {
+  const corrections = (seal?.corrections ?? []).map(({ name, level }) => ({
+    labels: { correction: name, level: String(level) },
+    value: 1,
+  }))
+  return [
+    gauge('level', 'The level of the rules that this server has applied.', level),
+    gauge('seal_corrections', 'The corrections that a seal would bring.', corrections),
+    gauge('seal_blocking_servers', 'Members that this seal must wait for.', seal?.waitsFor.length),
+  ]
+}
 
 const counters = ({
   elections,

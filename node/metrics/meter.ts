@@ -149,7 +149,7 @@ export class Meter {
   /** `at` is the time of day, and `now` that of the node's clock. */
   read(status: Status, { reads, overloaded }: CallCounts, at: number, now: Millis): Metrics {
     const { id, role, term, leader, commitIndex, appliedIndex, lastIndex } = status
-    const { snapshotIndex, members, sessions } = status
+    const { snapshotIndex, members, sessions, level, seal } = status
     const isDiskFull = this.#state !== undefined && lacksSpace(this.#state)
     this.#commandTimes.keepOnly(serversOf(members))
     const peers = serversOf(members).flatMap((peer) => (peer === id ? [] : this.#peer(peer, now)))
@@ -163,6 +163,8 @@ export class Meter {
       appliedIndex,
       lastIndex,
       snapshotIndex,
+      ...(level !== undefined && { level }),
+      ...(seal && { seal }),
       spareServers: role === 'leader' ? this.#spareServers(status, peers) : undefined,
       elections: { ...this.#elections },
       proposals: { ...this.#proposals, overloaded: this.#proposals.overloaded + overloaded },

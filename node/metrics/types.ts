@@ -1,5 +1,5 @@
 import type { Index, Millis, NodeId, Term } from '../../lib/protocol/types.ts'
-import type { ReadCounts, RoleName } from '../../lib/types/node.ts'
+import type { DueSeal, ReadCounts, RoleName } from '../../lib/types/node.ts'
 import type { ConsumerStatus } from '../../lib/types/streams.ts'
 import type { ClientCounts } from '../../lib/types/toolTypes.ts'
 
@@ -18,6 +18,9 @@ export interface Metrics {
   readonly appliedIndex: Index
   readonly lastIndex: Index
   readonly snapshotIndex: Index
+  /** As in the status: the level of rxraft's rules, and the seal that would bring corrections. */
+  readonly level?: number
+  readonly seal?: DueSeal
   /** How many more servers may fail before writes stop. Only the leader knows it. */
   readonly spareServers: number | undefined
   /** Elections in which this server was a candidate. */

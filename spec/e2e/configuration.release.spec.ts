@@ -79,6 +79,8 @@ describe('a cluster from one configuration file', () => {
     for (const name of ['position', 'lag_commits', 'blocked']) served.add(`rxraft_consumer_${name}`)
     // Only replicas have this one: spec/extensions/replica/damage.spec.ts shows it.
     served.add('rxraft_damaged_folders')
+    // Only upgraded clusters have these: spec/extensions/admin/seal.spec.ts shows them.
+    served.add('rxraft_seal_corrections').add('rxraft_seal_blocking_servers')
     expect(namesIn(readFileSync('docs/reference/metrics.md', 'utf8'))).toEqual(served)
     for (const file of ['alerts.yaml', 'grafana.json']) {
       const used = [...namesIn(readFileSync(`kv/deploy/${file}`, 'utf8'))]

@@ -3,7 +3,6 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { runInThisContext } from 'node:vm'
 import * as engine from 'rxraft'
 import { connect } from 'rxraft/client'
 import * as today from 'rxraft/coordination'
@@ -17,7 +16,7 @@ import { record } from '../extensions/coordination/world.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
 import { released } from '../../tools/rig/released.ts'
 import { Servers, whenReady } from './servers.ts'
-import { blocksOf } from '../docs/blocks.ts'
+import { cli } from '../extensions/admin/support.ts'
 import { itSampled, RELEASE } from '../support/releaseTier.ts'
 
 const load02 = async <T>(source: string) =>
@@ -123,7 +122,7 @@ it('servers of version 0.2 are upgraded under old and new workers, and switch wi
   })
 })
 
-it('the steps of the manual seal a store that 0.6 began, also twice', RELEASE, async () => {
+it('rxraft seal seals a store that 0.6 began, also twice', RELEASE, async () => {
   const program = await released('kv/cli.ts', '0.6')
   const servers = await Servers.create()
   onTestFinished(() => servers.close())
@@ -133,13 +132,12 @@ it('the steps of the manual seal a store that 0.6 began, also twice', RELEASE, a
     await servers.stop('a', 'SIGTERM')
   }
   await whenReady(start())
-  const { code } = blocksOf('docs/operate/upgrades.md').find(({ marks }) => marks.includes('seal'))!
-  const steps = `async (coordinate, client) => { ${code} }`
-  const seal = runInThisContext(steps) as (...args: unknown[]) => Promise<void>
-  const client = clientOf(servers)
-  await seal(today.coordinate, client)
-  await seal(today.coordinate, client)
-  expect(await today.coordinate(client).queue('seal').jobs('waiting')).toEqual([])
+  const { http } = servers.running.get('a')!
+  await today.coordinate(clientOf(servers)).queue('q').setSchedule('s', { every: 60_000 }, null)
+  await eventually(async () => (await cli(http, 'status')).text.includes('rxraft seal --to 6'))
+  expect((await cli(http, 'seal')).text).toMatch(/^sealed the cluster .* from level 5\n/)
+  expect((await cli(http, 'seal')).text).toContain('already')
+  expect((await cli(http, 'status')).text).not.toContain('seal')
   await servers.stop('a', 'SIGTERM')
   const rolledBack = start({ program })
   await eventually(() => rolledBack.output().includes('the rules of a later rxraft'))

@@ -21,6 +21,10 @@ it('a cluster of 0.2 gets the time only at its seal, where a server of 0.2 stops
   // All hear of each other's version, so either can seal while c is down.
   for (const server of [a, b])
     await server.until(({ versions }) => Object.keys(versions).length === 3)
+  const { seal } = await a.until(({ seal }) => seal?.waitsFor.length === 0)
+  expect(seal!.corrections.map(({ name }) => name)).toEqual(
+    expect.arrayContaining(['sql-clock', 'libsql-calls']),
+  )
   await c.start(old)
   await c.node.apply('')
   await c.stop()

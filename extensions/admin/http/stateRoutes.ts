@@ -1,6 +1,6 @@
 import { firstValueFrom } from 'rxjs'
 import { ConfigError, NotLeader, UpgradeBlocked, UpgradeRefused } from 'rxraft'
-import { currentStatus } from '../currentStatus.ts'
+import { isWitness } from '../currentStatus.ts'
 import { askMember, type AskingServices } from './askMember.ts'
 import { parseBody, rejectUnknownFields, serverIn } from './memberChange.ts'
 import { BODY_BYTES } from './memberRoutes.ts'
@@ -85,6 +85,3 @@ async function upgrade(services: AskingServices, { body }: RequestContext): Prom
     throw error instanceof ConfigError ? refuse(400, 'bad-body', error.message) : error
   }
 }
-
-const isWitness = (node: AskingServices['node']): boolean =>
-  currentStatus(node).members.witnesses?.includes(node.id) === true

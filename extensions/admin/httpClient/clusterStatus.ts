@@ -32,6 +32,8 @@ export interface StatusBody {
   readonly snapshotIndex: number
   readonly members: readonly MemberInfo[]
   readonly version?: string
+  /** The highest version of the machine in the code of each server. */
+  readonly versions?: Readonly<Record<string, number>>
   /** Bytes where the log is. `null` if the server does not know them. */
   readonly disk?: { readonly free: number; readonly size: number } | null
   readonly limits?: LimitUsage

@@ -156,8 +156,12 @@ export function foldReport(before: ServerHistory, report: Report): ServerHistory
     since: since ?? before.since,
     lostAt: undefined,
     absences: wasAbsent ? [...before.absences, absence].slice(-MAX_EVENTS) : before.absences,
-    // After a rollback, a server may count no clients.
-    facts: { ...before.facts, ...(isRestart && { clients: null }), ...facts },
+    // After a rollback, a server may report none of these.
+    facts: {
+      ...before.facts,
+      ...(isRestart && { clients: null, level: null, seal: null }),
+      ...facts,
+    },
     roles: dropOldRoles(join(before.roles, report.roles), at - MEMORY),
     commits: dropOld(join(before.commits, report.commits), at - MEMORY),
     events: report.events ? dropOldEvents(join(before.events, report.events)) : before.events,

@@ -1,4 +1,12 @@
-import type { ClientCounts, ConsumerStatus, Index, NodeId, Term, NoticeLevel } from 'rxraft'
+import type {
+  ClientCounts,
+  ConsumerStatus,
+  DueSeal,
+  Index,
+  NodeId,
+  Term,
+  NoticeLevel,
+} from 'rxraft'
 import type { MemberInfo } from '../memberList.ts'
 import type { Waiting } from '../anyNode.ts'
 
@@ -51,6 +59,9 @@ export interface Facts {
   readonly machineVersion: number
   /** The highest version in the code of this server, and of each member that has named its own. */
   readonly versions: Readonly<Record<NodeId, number>>
+  /** As in the status. Witnesses and servers up to 0.7 report neither. */
+  readonly level: number | null
+  readonly seal: DueSeal | null
   /** Number of keys. */
   readonly keys: number
   /** Median time of a disk write, in ms. */

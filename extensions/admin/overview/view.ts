@@ -1,4 +1,4 @@
-import type { NodeId, Term } from 'rxraft'
+import type { DueSeal, NodeId, Term } from 'rxraft'
 import type { BlockedConsumer } from './report.ts'
 
 /** Milliseconds since 1970, on the clock of the server that gathers the view. */
@@ -40,6 +40,8 @@ export interface ClusterView {
   readonly blockedConsumers: readonly BlockedConsumer[]
   /** `undefined` unless the servers have a higher version of the machine than the one in force. */
   readonly upgrade: UpgradeView | undefined
+  /** The level of rxraft's rules. `undefined` if no server reports it. */
+  readonly level: LevelView | undefined
   /** What happened, newest first. */
   readonly events: readonly EventView[]
   /** Such as `41,208 keys`, `log entry 84,112,907`. */
@@ -200,6 +202,12 @@ export interface RemediesView {
 export interface UpgradeView {
   readonly from: number
   readonly to: number
+}
+
+export interface LevelView {
+  readonly level: number
+  /** `undefined` unless a seal would correct something. */
+  readonly seal: (DueSeal & { readonly text: Sentence }) | undefined
 }
 
 export interface EventView {

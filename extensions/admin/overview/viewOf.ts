@@ -7,6 +7,7 @@ import { electionOf } from './view/election.ts'
 import { changesOfLeader, eventsOf } from './view/events.ts'
 import { formatBytes, formatCount } from './view/format.ts'
 import { healthOf, unreachable } from './view/health.ts'
+import { levelViewOf } from './view/level.ts'
 import { situationOf, type Situation } from './view/members.ts'
 import { outageOf } from './view/outages.ts'
 import { serverViewOf } from './view/servers.ts'
@@ -32,6 +33,7 @@ export function viewOf(
   const outage = outageOf(situation)
   const health = comparingClusters(healthOf(situation, outage), [...claimsIn(overview), ...others])
   const election = electionOf(situation)
+  const level = levelViewOf(situation)
   return {
     cluster: historyOf(overview, overview.by).facts.cluster ?? 'rxraft',
     at,
@@ -50,8 +52,9 @@ export function viewOf(
     remedies: isSilent ? undefined : outage?.remedies,
     blockedConsumers: blockedConsumersOf(situation),
     upgrade: upgradeOf(situation),
+    level,
     events: eventsOf(situation, election),
-    totals: totalsOf(situation),
+    totals: [...totalsOf(situation), ...(level ? [`level ${level.level}`] : [])],
   }
 }
 

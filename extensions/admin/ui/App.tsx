@@ -1,6 +1,7 @@
 import type { ClusterView } from '../overview/view.ts'
 import { AddServer } from './acts/AddServer.tsx'
 import { BlockedConsumers } from './acts/BlockedConsumers.tsx'
+import { Seal } from './acts/Seal.tsx'
 import { ServerActs } from './acts/ServerActs.tsx'
 import { Upgrade } from './acts/Upgrade.tsx'
 import { Announcer } from './Announcer.tsx'
@@ -51,6 +52,7 @@ export function App({ pages, connection, view, visitor }: AppProps) {
                   Notice && isShown?.(view) !== false && <Notice {...props} />,
               )}
               <Upgrade {...props} />
+              <Seal {...props} />
             </>
           }
           actsOn={(server) => <ServerActs {...props} server={server} />}

@@ -82,6 +82,8 @@ function answer(tables: Tables, query: Query): QueryResult | Step {
       return listSchedules(tables, query, MAX_LIST_BYTES)
     case 'hasSchedules':
       return tables.schedulesByNext.scan([], 1).length > 0
+    case 'hasCronJobs':
+      return tables.schedules.scan([], 1).length > 0
     case 'dueSchedules':
       return dueSchedules(tables, query)
     case 'origins':

@@ -42,7 +42,9 @@ export const ignoreError = <T>(source: Observable<T> = EMPTY): Observable<T> =>
   source.pipe(catchError(() => EMPTY))
 
 /** Asks this server's own state, once it has caught up after its start. */
-export const readLocal = <T extends 'clock' | 'origins' | 'surplus' | 'hasSchedules'>(
+export const readLocal = <
+  T extends 'clock' | 'origins' | 'surplus' | 'hasSchedules' | 'hasCronJobs',
+>(
   node: CoordinationNode,
   type: T,
 ) =>

@@ -36,6 +36,7 @@ import { risks, type Risk } from './majority.ts'
 import { ignoreError, readLocal, type CoordinationNode } from './node.ts'
 import { RetentionWatch } from './retentions.ts'
 import { ScheduleDriver } from './scheduleDriver.ts'
+import { SCHEDULING, usesSchedules } from './scheduleUse.ts'
 import { removeSurplus } from './surplus.ts'
 import { Timekeeper } from './timekeeper.ts'
 import { describeTroubles } from './troubles.ts'
@@ -62,6 +63,7 @@ class Server {
   readonly #timekeeper: Timekeeper
   readonly #schedules: ScheduleDriver
   readonly #wantedRules$ = new Subject<number>()
+  readonly #scheduling$ = new Subject<void>()
   #hasAskedForRules = false
 
   constructor(private readonly node: CoordinationNode) {
@@ -83,6 +85,7 @@ class Server {
     restored$.subscribe(() => this.#observers.notifyAll(null))
     this.#schedules = new ScheduleDriver(node, this.time$)
     this.#startTasks(merge(leader$.pipe(filter(Boolean)), restored$))
+    node.tools?.reportUse?.('schedules', usesSchedules(node, merge(this.#scheduling$, restored$)))
     // The last lines must come while `trace$` is still open.
     const end$ = node.tools?.ending$ ?? this.stopped$
     ignoreError(this.#troubles$.pipe(describeTroubles(node.scheduler, end$))).subscribe(
@@ -151,6 +154,7 @@ class Server {
   #onCommit(command: Command, { clock, changes = [] }: Result): void {
     if (command.type === 'setSchedule' || command.type === 'advanceSchedules')
       this.#schedules.onChange(command.type === 'setSchedule')
+    if (SCHEDULING.has(command.type)) this.#scheduling$.next()
     if (clock !== undefined) this.#timekeeper.onClock(clock)
     const origin = 'session' in command && command.session?.origin
     if (origin) this.deaths.onCommandOf(origin)

@@ -11,7 +11,7 @@ import { jsonIn } from '../../../extensions/admin/httpClient/httpRequest.ts'
 import type { LimitUsage } from '../../../extensions/admin/limitUsage.ts'
 import { formatBytes } from '../../../extensions/admin/overview/view/format.ts'
 import { unreachable } from '../../../extensions/admin/overview/view/health.ts'
-import type { Health, Sentence } from '../../../extensions/admin/overview/view.ts'
+import type { ClusterView, LevelView, Sentence } from '../../../extensions/admin/overview/view.ts'
 import { clientCommand, print, request, type ClientCommandOptions } from '../cliClient.ts'
 import { claimsOf, currentView } from './clusterView.ts'
 import { EXIT_FAILED, EXIT_OK, EXIT_OUTAGE, EXIT_WARNING, type Io } from '../io.ts'
@@ -34,10 +34,11 @@ export function addStatusCommand(program: Command, io: Io, exit: (status: number
       if (servers.every(({ status }) => status === undefined)) exit(EXIT_FAILED)
       if (flags.json && !flags.check) return print(io, flags, servers, table)
 
-      const health = await healthAt(servers, flags)
+      const { health, level: rules } = await viewAt(servers, flags)
       const { level, headline, spareServers } = health ?? unreachable(undefined, 0)
       const detail = textOf(sentence(health?.detail ?? []))
-      const summary = `${`${headline}\n${printable(detail)}`.trimEnd()}\n\n`
+      const sentences = `${detail}${rules ? ` The cluster has level ${rules.level}.` : ''}`
+      const summary = `${`${headline}\n${printable(sentences.trimStart())}`.trimEnd()}\n\n`
       if (flags.check) {
         print(
           io,
@@ -45,29 +46,40 @@ export function addStatusCommand(program: Command, io: Io, exit: (status: number
           { level, headline, detail, spareServers, servers },
           () => summary + table(),
         )
+        if (!flags.json) adviseSeal(io, rules)
         return exit(health === undefined ? EXIT_FAILED : EXIT_CODES[level])
       }
       // Scripts rely on one line for each server, as in `rxraft status | grep leader`.
       const write = io.isTerminal ? io.out : io.err
       write(summary)
       print(io, flags, servers, table)
+      adviseSeal(io, rules)
     })
 }
 
-/** `undefined` if no server answers. */
-async function healthAt(
+/** On standard error, because scripts read the lines of standard output by their place. */
+function adviseSeal(io: Io, rules: LevelView | undefined): void {
+  if (rules?.seal === undefined) return
+  const { text, level, waitsFor } = rules.seal
+  const when = waitsFor.length > 0 ? 'After that upgrade, run' : 'Once you will not roll back, run'
+  io.err(`\n${printable(`${textOf(sentence(text))}\n${when}: rxraft seal --to ${level}`, '\n')}\n`)
+}
+
+/** Empty if no server answers. */
+async function viewAt(
   all: readonly ServerStatus[],
   flags: ClientCommandOptions,
-): Promise<Health | undefined> {
+): Promise<Partial<Pick<ClusterView, 'health' | 'level'>>> {
   const servers = all.flatMap(({ server, status }) => (status === undefined ? [] : [server]))
-  if (servers.length === 0) return undefined
+  if (servers.length === 0) return {}
   const view = await currentView({ ...flags, servers }, claimsOf(all)).catch(() => undefined)
-  const health = view?.health
+  if (view === undefined) return {}
+  const { health, level } = view
   // The sentence says since when, which servers of version 0.1.0 do not know.
   const knowsPast = all.every(({ status }) => status === undefined || status.version !== undefined)
-  if (health === undefined || !knowsPast) return health && { ...health, detail: [] }
+  if (!knowsPast) return { level, health: { ...health, detail: [] } }
   const trouble = health.level === 'outage' ? [] : await troubleWithJobs({ ...flags, servers })
-  return { ...health, detail: [...health.detail, ...trouble] }
+  return { level, health: { ...health, detail: [...health.detail, ...trouble] } }
 }
 
 /** Nothing if the application has no jobs, or if no leader answers soon. */

@@ -142,6 +142,7 @@ const QUERIES: Rows<
   storedSchedule: () => ({ name, schedule: 'x' }),
   storedSchedules: () => ({ name, limit: 100 }),
   hasSchedules: () => ({}),
+  hasCronJobs: () => ({}),
   dueSchedules: () => ({ now: 1e6, from: [] }),
   origins: () => ({}),
   grows: () => ({ command: { type: 'set', name, value } }),

@@ -89,6 +89,8 @@ export function watchFacts(
         clients: structuredClone(node.tools.clients),
         machineVersion: status.machineVersion,
         versions: status.versions,
+        level: status.level ?? null,
+        seal: status.seal ?? null,
         whyNoLeader: whyLeaderless(status, (id) => isReachable(node.tools.peer(id))) ?? null,
         full: shortageOf(step, limits),
         peers: listed.flatMap(({ id }) =>

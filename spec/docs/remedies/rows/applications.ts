@@ -11,13 +11,13 @@ import { port } from 'rxraft/transport/port'
 import { tcp } from 'rxraft/transport/tcp'
 import { expect, onTestFinished } from 'vitest'
 import { freePorts } from '../../../../tools/rig/ports.ts'
-import { headers, served, token, urlOf } from '../../../extensions/admin/support.ts'
+import { headers, loadRelease, served, token, urlOf } from '../../../extensions/admin/support.ts'
 import { ask } from '../../../kv/support.ts'
 import { kept, newDirectory, places } from '../../../extensions/replica/support.ts'
 import { eventually } from '../../../../tools/rig/eventually.ts'
 import { filling } from '../../../../tools/sim/filling.ts'
 import { copy, gotNotice, type Remedy } from '../remedy.ts'
-import { buggy, running, sum, type Servers } from '../servers.ts'
+import { buggy, running, Servers, sum } from '../servers.ts'
 import { headline, refusal, success, typed } from '../stores.ts'
 import { fallBehind, FORGETFUL, mailing, pause } from './consumers.ts'
 
@@ -102,6 +102,22 @@ export const applications: Remedy[] = [
       await rxraft(copy(/then run: rxraft (.*)/, await rxraft('consumers')))
       await s.until(() => handled.join() === '13,2')
       await headline(flags, ALONE)
+    },
+  },
+  {
+    title: 'a seal succeeds when the named server has the new release',
+    advice: { 'http seal-blocked': 'Start b with the new release, and try again' },
+    async follow() {
+      const s = new Servers('ab', () => ({}), true)
+      s.cluster.releases.set('b', (await loadRelease('0.6')).engine.raft)
+      s.start('ab')
+      await s.apply('a')
+      const { rxraft, request } = await operated(s, 'a')
+      await refusal('seal-blocked', request('/seal', {}), 409)
+      s.cluster.releases.delete('b')
+      s.start('b')
+      await s.have(1)
+      expect(await rxraft('seal')).toContain('sealed the cluster')
     },
   },
   {

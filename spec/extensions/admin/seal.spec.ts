@@ -1,0 +1,106 @@
+import type { AnyNode } from 'rxraft/admin'
+import { memory } from 'rxraft/storage/memory'
+import { network } from 'rxraft/transport/memory'
+import { expect, it } from 'vitest'
+import { ALL_BEHAVIOURS } from '../../../lib/protocol/behaviours.ts'
+import { LATEST_LEVEL } from '../../../lib/protocol/levels.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
+import { containing } from '../../kv/support.ts'
+import { steadyTime } from '../../support/steadyScheduler.ts'
+import { counter } from '../replica/support.ts'
+import * as NEW from './release.ts'
+import { cli, connected, headers, loadRelease, served, token, urlOf } from './support.ts'
+
+const OLD = await loadRelease('0.6')
+
+const oldUrlOf = async (node: AnyNode) =>
+  `${await served(OLD.admin(node, { token, prefix: '/raft' }))}/raft`
+
+/** Returns a function that starts a server, after a stop if it runs. `a` leads, and `c` is a witness. */
+function servers() {
+  const [members, net] = [[...'abc'], network()]
+  const storages = new Map(members.map((id) => [id, memory()]))
+  const nodes = new Map<string, AnyNode>()
+  const options = { members, witnesses: ['c'], priorities: { a: 9 }, ...steadyTime }
+  const production = { shortcuts: true, [ALL_BEHAVIOURS]: true, log: false } as const
+  return async (id: string, release: typeof NEW, own?: object) => {
+    await nodes.get(id)?.stop()
+    const machine = (own ?? release.engine.combine(release.parts.coordination)) as never
+    const adapters = { storage: storages.get(id)!, transport: net.join(id) }
+    const node = release.engine.raft({ id, machine, ...adapters, ...options, ...production })
+    nodes.set(id, connected(node as AnyNode))
+    if (own === undefined && id !== 'c') release.parts.serveCoordination(node as AnyNode)
+    return node as AnyNode
+  }
+}
+
+const textAt = async (url: string) => (await fetch(url, { headers })).text()
+const post = (url: string, body: object, sent: object = headers) =>
+  fetch(`${url}/seal`, { method: 'POST', headers: { ...sent }, body: JSON.stringify(body) })
+
+it('rxraft status shows the seal that a cluster of 0.6 lacks, and rxraft seal brings it', async () => {
+  const start = servers()
+  const [a] = await Promise.all([...'abc'].map((id) => start(id, OLD)))
+  await OLD.parts.coordinate(a!, { timeout: 30_000 }).queue('q').setSchedule('s', '0 0 * * *', 1)
+  const witness = await urlOf(await start('c', NEW))
+  const follower = await urlOf(await start('b', NEW))
+  const says = (url: string, line: string, text: string) =>
+    eventually(async () => (await cli(url, line)).text.includes(text), text)
+
+  await says(follower, 'status', 'It must wait for a,')
+  expect(await cli(await oldUrlOf(a!), 'seal')).toEqual({
+    code: 1,
+    text: containing('runs rxraft 0.7 or earlier, which lacks this command'),
+  })
+  expect(await cli(follower, 'seal')).toEqual({
+    code: 1,
+    text: containing('a runs a release whose highest level is 5. Start a with the new release'),
+  })
+  const blocked = await post(follower, {})
+  expect([blocked.status, await blocked.json()]).toMatchObject([
+    409,
+    { error: 'seal-blocked', lacking: ['a'] },
+  ])
+  expect((await cli(witness, 'seal')).code).toBe(1)
+
+  await urlOf(await start('a', NEW))
+  await says(follower, 'status', 'Once you will not roll back, run: rxraft seal --to 6')
+  expect((await cli(follower, 'status')).text).toMatch(/has level 5\.[^]*loses no firing/)
+  expect(JSON.parse(await textAt(`${follower}/status`))).toMatchObject({
+    level: 5,
+    seal: { level: 6, waitsFor: [] },
+  })
+  await eventually(async () =>
+    /^rxraft_level 5$[^]*correction="delayed-firings",level="6"} 1$[^]*^rxraft_seal_blocking_servers 0$/m.test(
+      await textAt(`${follower}/metrics`),
+    ),
+  )
+
+  expect((await post(follower, {}, { 'content-type': 'application/json' })).status).toBe(401)
+  for (const body of [{ level: 0 }, { level: '6' }, { level: LATEST_LEVEL + 1 }, { to: 6 }])
+    expect((await post(follower, body)).status, JSON.stringify(body)).toBe(400)
+  expect(await cli(witness, 'seal --to 6')).toEqual({
+    code: 0,
+    text: expect.stringMatching(
+      /^sealed .* level 6, from level 5\nrxraft 0.6 and earlier can never .*\ncorrected: .*firing/,
+    ) as string,
+  })
+  expect(await cli(follower, 'seal --to 6')).toEqual({ code: 0, text: containing('6 already') })
+  await says(follower, 'status', 'has level 6.')
+  expect((await cli(follower, 'status')).text).not.toContain('seal')
+  expect(JSON.parse((await cli(follower, 'seal --json')).text)).toMatchObject({
+    level: LATEST_LEVEL,
+    before: 6,
+  })
+})
+
+it('rxraft upgrade --to says UpgradeBlocked also at a server of an earlier release', async () => {
+  const start = servers()
+  const [a] = await Promise.all([...'abc'].map((id) => start(id, OLD, counter)))
+  await a!.apply(1, { timeout: 30_000 })
+  await (await start('b', NEW, { ...counter, version: 1 })).ready()
+  const url = await oldUrlOf(a!)
+  await eventually(async () => (await textAt(`${url}/status`)).includes('"b":1'))
+  expect((await cli(url, 'upgrade --to 1')).text).toMatch(/a has version 0.*\nUpgradeBlocked/)
+  expect((await cli(url, 'upgrade --to 2')).text).toContain('from 0 to 0')
+})

@@ -1,0 +1,126 @@
+import { expect, it } from 'vitest'
+import { LATEST_LEVEL } from '../../../lib/protocol/levels.ts'
+import type { State } from '../../../lib/protocol/state.ts'
+import { LevelStatus } from '../../../node/versions/levelStatus.ts'
+import { running, Servers } from '../../docs/remedies/servers.ts'
+import * as NEW from '../../extensions/admin/release.ts'
+import { loadRelease } from '../../extensions/admin/support.ts'
+import { record } from '../../extensions/coordination/world.ts'
+import { stateWith } from '../../operators/support.ts'
+
+const OLD = await loadRelease('0.6')
+const { engine, parts } = NEW
+
+type Coordinator = ReturnType<typeof parts.coordinate>
+
+/** Three servers that 0.6 has begun. `start` deploys a release. */
+async function clusterOf06() {
+  const s = new Servers()
+  function start(id: string, release: typeof NEW): Coordinator {
+    if (release === OLD) s.cluster.releases.set(id, OLD.engine.raft)
+    else s.cluster.releases.delete(id)
+    s.start(id, { machine: release.engine.combine(release.parts.coordination) })
+    return release.parts.coordinate(s.node(id))
+  }
+  async function deploy(ids: string, release = NEW): Promise<Coordinator> {
+    let last!: Coordinator
+    for (const id of ids) {
+      last = start(id, release)
+      await s.until(() => s.status(id).isReady)
+    }
+    await s.pass(500)
+    return last
+  }
+  const old = [...'abc'].map((id) => start(id, OLD))[0]!
+  await s.leader()
+  return { s, old, deploy }
+}
+
+it('a cluster of 0.6 says that it loses delayed firings, and runs all 8 after the seal', async () => {
+  const { s, old, deploy } = await clusterOf06()
+  await s.done(old.queue('q').setSchedule('s', { every: 1000 }, null, { delay: 1500 }))
+  await deploy('a')
+  expect(s.status('a')).toMatchObject({ level: 5, seal: { level: 6, waitsFor: ['b', 'c'] } })
+  const shop = await deploy('bc')
+  const runs = record(shop.queue('q').work(({ due }) => due))
+  const runsIn8Seconds = async () => {
+    await s.pass(3000)
+    const before = runs.values.length
+    await s.pass(8000)
+    return runs.values.length - before
+  }
+  expect(await runsIn8Seconds()).toBe(4)
+  for (const id of 'abc') {
+    const { corrections, ...seal } = s.status(id).seal!
+    expect(seal).toEqual({ level: 6, keepsOut: '0.6', waitsFor: [] })
+    expect(corrections.map(({ name }) => name)).toContain('delayed-firings')
+  }
+  await s.done(s.node('b').seal(s.status('b').seal!.level))
+  expect(await runsIn8Seconds()).toBe(8)
+  for (const id of 'abc') expect([s.status(id).level, s.status(id).seal]).toEqual([6, undefined])
+})
+
+it('a seal is due only while the cluster has a schedule, also after a snapshot and a rollback', async () => {
+  const { s, old, deploy } = await clusterOf06()
+  await s.done(old.queue('q').add('a job'))
+  const shop = await deploy('abc')
+  const isDue = () => s.status('b').seal !== undefined
+  expect([s.status('b').level, isDue()]).toEqual([5, false])
+
+  await s.done(shop.queue('q').setSchedule('s', { every: 1e6 }, null))
+  await s.until(isDue)
+  await s.done(s.node('b').snapshot())
+  await deploy('b')
+  expect(s.status('b').seal).toMatchObject({ waitsFor: [] })
+  await deploy('a', OLD)
+  await s.until(() => s.status('b').seal?.waitsFor.join() === 'a')
+  await s.done(shop.queue('q').deleteSchedule('s'))
+  await s.until(() => !isDue())
+
+  const cron = shop.schedule('nightly', '0 0 * * *').subscribe()
+  await s.until(isDue)
+  cron.unsubscribe()
+  await s.done(shop.unschedule('nightly'))
+  await s.until(() => !isDue())
+})
+
+it('a learner learns the release of another learner', async () => {
+  const { s, old, deploy } = await clusterOf06()
+  await s.done(old.queue('q').setSchedule('s', { every: 1e6 }, null))
+  await deploy('abc')
+  for (const id of 'de') {
+    s.start(id, { machine: engine.combine(parts.coordination) })
+    parts.serveCoordination(s.node(id))
+    await s.change({ learners: [id] })
+  }
+  await s.until(() => s.status('d').members.learners.length === 2)
+  await s.until(() => [...'abcde'].every((id) => s.status(id).seal?.waitsFor.length === 0))
+})
+
+it.each([
+  ['a reducer', undefined, 0, []],
+  ['node:sqlite', 'node:sqlite, SQLite 3', 0, ['sql-clock', 'sql-rowids', 'sql-names']],
+  ['better-sqlite3', 'better-sqlite3, SQLite 3', 2, ['sql-names']],
+  ['better-sqlite3', 'better-sqlite3, SQLite 3', 3, []],
+  ['libsql', 'libsql, SQLite 3', 4, ['libsql-calls']],
+  ['another database', 'postgres 17', 0, []],
+])('the corrections for %s (%s) above level %i', (_, build, level, expected) => {
+  const start = stateWith({ catchUp: 'done' })
+  const config = { ...start.config, hasAllBehaviours: true, machine: { hasClock: true, build } }
+  const state: State = { ...start, config }
+  const levels = new LevelStatus(() => level)
+  const names = levels.fieldsAt(state).seal?.corrections ?? []
+  expect(names.filter((it) => it.level <= 6).map(({ name }) => name)).toEqual(expected)
+})
+
+it('a new cluster has the latest level, and a witness shows none', async () => {
+  const s = await running('abc', { witnesses: ['c'] })
+  expect(s.status('b').level).toBe(LATEST_LEVEL)
+  expect(s.status('b')).not.toHaveProperty('seal')
+  expect(s.status('c')).not.toHaveProperty('level')
+})
+
+it('the status of a marble test has the fields of 0.7', async () => {
+  const s = await running('abc', { shortcuts: false })
+  expect(Object.keys(s.status('a')).filter((it) => ['level', 'seal'].includes(it))).toEqual([])
+})
