@@ -179,10 +179,8 @@ function createCluster<S, C, R, Q, A>(
   checkInputs(options, ids, clock !== undefined)
   if (options.ids.length === 0) throw new ConfigError('ids', ids, 'one name at least')
   const scheduler = options.scheduler ?? clock ?? monotonicScheduler
-  const faults: DrawnFaults = new DrawnFaults(options, ids, () =>
-    ids.some((id) => servers.get(id)!.hasRun),
-  )
-  const net = networkFaults(faults, ids, options.link)
+  const faults: DrawnFaults = new DrawnFaults(options, ids, (id) => servers.get(id)!)
+  const net = networkFaults(faults, options.link)
   const make = nodeFactories({ ...options, ...net }, scheduler)
   const failed$ = new Subject<Failure>()
   const failed = (id: NodeId) => (error: unknown) => {
@@ -220,8 +218,8 @@ function createCluster<S, C, R, Q, A>(
       const end$ = concat(from(until$).pipe(take(1)), faults.overtime$)
       running = runServers([...servers.values()], faults, end$)
       running.add(() => failed$.complete())
-      faults.stream('crash$', (id: NodeId) => find(id).crash()).subscribe()
-      faults.stream('restart$', (id: NodeId) => find(id).start()).subscribe()
+      faults.stream<NodeId>('crash$', (id) => find(id).crash()).subscribe()
+      faults.stream<NodeId>('restart$', (id) => find(id).start()).subscribe()
       return running
     },
   }
@@ -245,16 +243,12 @@ function runServers(
 }
 
 /** The network keeps its faults, and follows their diagrams, also while all servers are down. */
-function networkFaults(faults: DrawnFaults, ids: readonly NodeId[], link: NetworkOptions['link']) {
-  const separates = (groups: Partition) =>
-    groups?.length ? groups.some(({ length }) => length > 0 && length < ids.length) : undefined
-  const cutsAny = (cuts: readonly Cut[]) =>
-    cuts.length > 0 ? cuts.some(([from, to]) => from !== to) : undefined
+function networkFaults(faults: DrawnFaults, link: NetworkOptions['link']) {
+  const kept = <T>(name: 'partitions$' | 'cuts$') =>
+    faults.stream<T>(name).pipe(shareReplay({ bufferSize: 1, refCount: false }))
   return {
-    partitions$: faults
-      .stream('partitions$', separates)
-      .pipe(shareReplay({ bufferSize: 1, refCount: false })),
-    cuts$: faults.stream('cuts$', cutsAny).pipe(shareReplay({ bufferSize: 1, refCount: false })),
+    partitions$: kept<Partition>('partitions$'),
+    cuts$: kept<readonly Cut[]>('cuts$'),
     ...(link && {
       link: (from: NodeId, to: NodeId) =>
         faults.checked(() => resultOf('link', () => link(from, to))),

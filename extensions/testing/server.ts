@@ -8,7 +8,6 @@ export class TestServer<C, R, Q, A, S> {
   readonly #node$: BehaviorSubject<RaftNode<C, R, Q, A, S> | undefined>
   #node: RaftNode<C, R, Q, A, S>
   #running: Subscription | undefined
-  #hasCrashed = false
   /** Also true if the test has connected the node itself. */
   hasRun = false
 
@@ -24,25 +23,22 @@ export class TestServer<C, R, Q, A, S> {
     return this.#node
   }
 
-  /** Returns `false` if the server runs already. */
-  start(): boolean {
-    // The test has called `stop()` of the node.
-    if (this.#running?.closed === true) this.#onStopped()
-    if (this.#running !== undefined) return false
-    if (this.#node$.value === undefined) this.#node$.next((this.#node = this.#createNode()))
-    this.#running = this.#node.connect()
-    this.#hasCrashed = false
-    return true
+  get isRunning(): boolean {
+    return this.#running?.closed === false
   }
 
-  /** Returns `false` if the server has crashed already. A node that has failed or stopped leaves a process to crash. */
-  crash(): boolean {
-    if (this.#hasCrashed) return false
-    this.#hasCrashed = true
-    if (this.#running === undefined) return true
+  start(): void {
+    // The test has called `stop()` of the node.
+    if (this.#running?.closed === true) this.#onStopped()
+    if (this.#running !== undefined) return
+    if (this.#node$.value === undefined) this.#node$.next((this.#node = this.#createNode()))
+    this.#running = this.#node.connect()
+  }
+
+  crash(): void {
+    if (this.#running === undefined) return
     this.#running.unsubscribe()
     this.#onStopped()
-    return true
   }
 
   /** Stops the server for good. */
@@ -65,6 +61,12 @@ export class TestServer<C, R, Q, A, S> {
       map((leader) => leader?.id),
       distinctUntilChanged(),
     )
+  }
+
+  get leader(): NodeId | undefined {
+    let known: NodeId | undefined
+    this.leader$.subscribe((leader) => (known = leader)).unsubscribe()
+    return known
   }
 
   get leads$(): Observable<boolean> {

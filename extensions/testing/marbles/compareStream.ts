@@ -49,11 +49,25 @@ export function compareStream(
   const [end = length] = expected.find(([, it]) => it === END || it === ERROR) ?? []
   test.assertedUntil = Math.max(test.assertedUntil, start + end)
   const seen: DrawnEvent[] = []
-  const note = (character: string): number => seen.push([asyncScheduler.now() - start, character])
+  const note = (character: string): void => {
+    const [now, until] = [asyncScheduler.now(), start + length]
+    const { overtimeAfter } = test
+    if (overtimeAfter === undefined || (until > overtimeAfter && now < until))
+      seen.push([now - start, character])
+  }
+  const differenceBefore = (until: Millis): string | undefined =>
+    diffMarbles(draw(expected), draw(seen.filter(([at]) => at < until)))
   const compare = (until: Millis): void => {
-    const text = diffMarbles(draw(expected), draw(seen.filter(([at]) => at < until)))
+    const text = differenceBefore(until)
     if (text !== undefined)
       test.fail(() => errorOf(diffMarbles(draw(expected), draw(relabel(seen))) ?? text))
+  }
+  const stream = { hasEnded: false, holdsSoFar: () => differenceBefore(Infinity) === undefined }
+  const lastMarbleAt = start + (expected.at(-1)?.[0] ?? -Infinity)
+  test.expected.push({ lastMarbleAt, until: start + end, stream })
+  const onEnd = (): void => {
+    stream.hasEnded = true
+    asyncScheduler.schedule(() => compare(Infinity))
   }
   letter$.subscribe({
     next: (character) => {
@@ -63,11 +77,11 @@ export function compareStream(
     },
     error: () => {
       note(ERROR)
-      asyncScheduler.schedule(() => compare(Infinity))
+      onEnd()
     },
     complete: () => {
       if (expected.some(([, character]) => character === END)) note(END)
-      asyncScheduler.schedule(() => compare(Infinity))
+      onEnd()
     },
   })
   asyncScheduler.schedule(() => compare(length), length)

@@ -1,7 +1,7 @@
 import type { Millis, NodeId } from '../../../lib/protocol/types.ts'
 
 /** A value of a diagram, at its time on the scheduler's clock. */
-type Marble = readonly [at: Millis, value: unknown]
+export type Marble = readonly [at: Millis, value: unknown]
 
 /** One call of `network`, `cuts` or `slowDisks`. */
 export interface Drawing {
@@ -17,6 +17,14 @@ export interface LeaderDiagram {
   readonly id: NodeId | undefined
   readonly until: Millis
   readonly lastLeader: () => NodeId | undefined
+}
+
+/** One diagram of `expectLeader`, `expectStream` or `expectObservable`, on the scheduler's clock. */
+export interface Expected {
+  readonly lastMarbleAt: Millis
+  readonly until: Millis
+  /** Unknown for `expectObservable`, which compares only after the run. */
+  readonly stream?: { readonly hasEnded: boolean; holdsSoFar(): boolean }
 }
 
 /** Which of `network`, `cuts` and `slowDisks` has drawn an input, or one of its values. */
@@ -45,8 +53,3 @@ export const marblesOf = (input: unknown, start: Millis = 0): readonly Marble[] 
         .filter(({ notification }) => notification.kind === 'N')
         .map(({ frame, notification }) => [start + frame, notification.value])
     : drawnMarbles.get(input as object)
-
-/** Whether a stream is a diagram, or a `pipe` of one. */
-export const isDrawn = (input: unknown): boolean =>
-  input !== undefined &&
-  (marblesOf(input) !== undefined || isDrawn(Reflect.get(Object(input) as object, 'source')))

@@ -1,29 +1,27 @@
 import { defer, EMPTY, from, ReplaySubject, takeUntil, tap, timer } from 'rxjs'
 import type { Observable, ObservableInput } from 'rxjs'
 import { electionTimeoutFor } from '../../../lib/options/derived.ts'
-import { ConfigError } from '../../../lib/protocol/errors.ts'
+import { ConfigError, messageOf } from '../../../lib/protocol/errors.ts'
 import type { Millis, NodeId } from '../../../lib/protocol/types.ts'
 import type { ClusterOptions } from '../clusterOptions.ts'
-import { isDrawn, isHot, marblesOf } from './drawings.ts'
+import { isIdle, isUnsettled, type Conditions, type Fault } from './conditions.ts'
+import { isHot, marblesOf } from './drawings.ts'
 import { checkValue, STREAM_NAMES, type Inputs, type StreamName } from './inputChecks.ts'
 import { currentTest, type MarbleTest } from './marbleTest.ts'
-import { faultOfLeader, strayDrawing, type Fault } from './unseenFaults.ts'
+import { isRestartOf, strayHot } from './strayHots.ts'
+import { faultOfLeader, strayDrawing } from './unseenFaults.ts'
 
-/** A fault that has reached the running cluster. */
-interface Played extends Fault {
-  readonly name: StreamName
-  /** `undefined` for a marble that heals. */
-  readonly hasEffect: boolean | undefined
+/** What the checks see of a server. */
+interface Server {
+  readonly hasRun: boolean
+  readonly isRunning: boolean
+  readonly leader: NodeId | undefined
 }
 
-const TO_TAKE_EFFECT = {
-  crash$: 'a server that has not crashed already: draw its restart first',
-  restart$: 'a server that is down: draw its crash in an earlier column of crash$',
-  partitions$: 'groups that separate servers, such as (a|bc)',
-  cuts$: 'a cut between two servers, such as (a>b)',
-}
+/** A cluster runs on for at most so many election timeouts, because a diagram may be quiet for a year. */
+const MAX_OVERTIME = 100
 
-/** The faults of one cluster enter here. In a marble test, each takes effect, or the test fails and says why. */
+/** The faults of one cluster enter here. A marble test fails, and says why, if it cannot have seen what one of them does. */
 export class DrawnFaults {
   #test: MarbleTest | undefined
   #origin: Millis = 0
@@ -31,16 +29,17 @@ export class DrawnFaults {
   /** The end that the test has asked for, and the real one. */
   #endAt: Millis = Infinity
   #stoppedAt: Millis = Infinity
+  #atEnd: Conditions | undefined
+  #endedUnsettled = false
   #refusal: Error | undefined
   readonly #known: Fault[] = []
-  readonly #played: Played[] = []
+  readonly #played: Fault[] = []
   readonly #released$ = new ReplaySubject<void>(1)
 
   constructor(
-    private readonly inputs: Inputs &
-      Pick<ClusterOptions<never, never, never>, 'shortcuts' | 'electionTimeout'>,
+    private readonly inputs: Inputs & Pick<ClusterOptions<never, never, never>, 'electionTimeout'>,
     private readonly ids: readonly NodeId[],
-    private readonly hasRun: () => boolean,
+    private readonly serverOf: (id: NodeId) => Server,
   ) {}
 
   /** Joins the marble test that is under way, and returns whether there is one. */
@@ -51,26 +50,28 @@ export class DrawnFaults {
       this.#origin = this.#now
       test.clusters.push({ ids: this.ids, inputs: this.inputs })
       test.checks.push(
-        (hasFailed) =>
+        (failure) =>
           this.#refusal ??
           this.#unconnected() ??
-          this.#late(hasFailed) ??
-          this.#idle() ??
+          this.#late(failure !== undefined) ??
+          this.#swapped() ??
+          this.#outlasted(failure) ??
           this.#cutShort() ??
-          strayDrawing(test, this.#stoppedAt),
+          strayDrawing(test, this.#stoppedAt) ??
+          (this.#atEnd && strayHot(test, this.#atEnd, this.#endAt)),
       )
     }
     return test !== undefined
   }
 
-  /** The checked values of an input. `play` returns whether a value takes effect, or `undefined` if it heals. */
-  stream<T>(name: StreamName, play: (value: T) => boolean | undefined): Observable<T> {
+  /** The checked values of an input. */
+  stream<T>(name: StreamName, play?: (value: T) => void): Observable<T> {
     const onValue = (value: T): void => {
       const fault = { name, at: this.#now, value }
       if (this.#stoppedAt < Infinity) return void this.#known.push(fault)
       this.checked(() => checkValue(name, value, this.ids))
-      const hasEffect = play(value)
-      if (this.#test !== undefined) this.#played.push({ ...fault, hasEffect })
+      play?.(value)
+      if (this.#test !== undefined) this.#played.push(fault)
     }
     const input$ = from((this.inputs[name] ?? EMPTY) as ObservableInput<T>)
     return input$.pipe(tap(onValue), takeUntil(this.#released$))
@@ -88,31 +89,43 @@ export class DrawnFaults {
 
   onStart(): void {
     const now = (this.#startedAt = this.#now)
+    const running = new Map(this.ids.map((id) => [id, undefined]))
+    const whole: Conditions = { ids: this.ids, running, faults: [] }
     for (const name of [...STREAM_NAMES, 'storage'] as const) {
       const input = this.inputs[name]
       for (const [at, value] of marblesOf(input, isHot(input) ? this.#origin : now) ?? []) {
-        this.#known.push({ name, at, value })
-        if (isHot(input) && at < now && now > this.#origin)
+        const fault = { name, at, value }
+        this.#known.push(fault)
+        if (isHot(input) && at < now && now > this.#origin && !isIdle(fault, whole))
           this.#refusal ??= this.#errorAt(
-            { name, at, value },
+            fault,
             `after connect(), which comes at ${now - this.#origin} ms`,
           )
       }
     }
   }
 
-  /** Completes when the cluster may stop. Only running on can show that a late marble changes no expected diagram. */
+  /** Completes when the cluster may stop. Only running on can show that an early end hides nothing from the expected diagrams. */
   readonly overtime$: Observable<unknown> = defer(() => {
-    this.#endAt = this.#now
-    return this.#assertedAfter(this.#endAt) === undefined ? EMPTY : this.#lastColumn$
+    const test = this.#test
+    if (test === undefined) return EMPTY
+    const end = this.#onEnd()
+    if (this.#assertedAfter(end) !== undefined) return this.#lastColumn$()
+    // A few more dashes only align the lines.
+    const aligned = end + this.#timeout
+    this.#endedUnsettled = this.#isReacting() && test.claimsSilenceBeyond(aligned)
+    if (!this.#endedUnsettled) return EMPTY
+    test.overtimeAfter = aligned
+    const complete = (): void => void (test.overtimeAfter = undefined)
+    return this.#lastColumn$(MAX_OVERTIME * this.#timeout).pipe(tap({ complete }))
   })
 
   onStop(): void {
     this.#stoppedAt = this.#now
-    this.#endAt = Math.min(this.#endAt, this.#stoppedAt)
+    if (this.#test !== undefined && this.#atEnd === undefined) this.#onEnd()
     // A stream that is no plain diagram shows its late values only to a subscriber.
     const isKnown = STREAM_NAMES.every((name) => !this.inputs[name] || marblesOf(this.inputs[name]))
-    const wait$ = isKnown ? EMPTY : this.#lastColumn$
+    const wait$ = isKnown ? EMPTY : this.#lastColumn$()
     wait$.subscribe({ complete: () => this.#released$.next() })
   }
 
@@ -120,20 +133,49 @@ export class DrawnFaults {
     return this.#test?.scheduler.now() ?? 0
   }
 
+  /** The longest election timeout. */
+  get #timeout(): Millis {
+    return (this.inputs.electionTimeout ?? electionTimeoutFor(this.inputs))[1]
+  }
+
+  /** How long servers take to miss a leader. The second timeout leaves time for heartbeats that are on their way. */
+  get #reactionTime(): Millis {
+    return 2 * this.#timeout
+  }
+
+  #onEnd(): Millis {
+    const { ids, serverOf } = this
+    const end = (this.#endAt = this.#now)
+    const running = ids
+      .filter((id) => serverOf(id).isRunning)
+      .map((id) => [id, serverOf(id).leader] as const)
+    const slow = this.#known.filter(({ name, at }) => name === 'storage' && at <= end)
+    this.#atEnd = { ids, running: new Map(running), faults: [...this.#played, ...slow] }
+    return end
+  }
+
+  /** Whether the servers, at the end, are still reacting to their start or to a fault. */
+  #isReacting(): boolean {
+    const times = [this.#startedAt!, ...this.#atEnd!.faults.map(({ at }) => at)]
+    return times.some((at) => this.#endAt < at + this.#reactionTime) && isUnsettled(this.#atEnd!)
+  }
+
   /** Completes within the last column of the expected diagrams. */
-  get #lastColumn$(): Observable<unknown> {
-    const left = (this.#test?.coveredUntil ?? 0) - 0.5 - this.#now
+  #lastColumn$(limit: Millis = Infinity): Observable<unknown> {
+    const left = Math.min(limit, (this.#test?.coveredUntil ?? 0) - 0.5 - this.#now)
     return left > 0 ? timer(left, this.#test!.scheduler) : EMPTY
   }
 
   #assertedAfter(time: Millis): Fault | undefined {
-    return this.#known.find(({ at }) => at > time && at < (this.#test?.coveredUntil ?? 0))
+    const [until, atEnd] = [this.#test!.coveredUntil, this.#atEnd]
+    return atEnd && this.#known.find((it) => it.at > time && it.at < until && !isIdle(it, atEnd))
   }
 
   #unconnected(): Error | undefined {
     if (this.#startedAt !== undefined || !this.#test!.hasExpectations) return undefined
     // A test may connect the nodes one by one, but then nothing crashes them.
-    if (this.hasRun() && this.inputs.crash$ === undefined) return undefined
+    if (this.ids.some((id) => this.serverOf(id).hasRun) && this.inputs.crash$ === undefined)
+      return undefined
     return new Error('the cluster has not run: call servers.connect(end$)')
   }
 
@@ -143,30 +185,32 @@ export class DrawnFaults {
     return fault && this.#errorAt(fault, expected)
   }
 
-  /**
-   * A group such as `(abc)` may restart whichever server is down. Released tests of `cluster()` also repeat marbles,
-   * and a network may begin whole, so there one marble with an effect is enough.
-   */
-  #idle(): Error | undefined {
-    const isExcused = ({ name, at, hasEffect }: Played): boolean => {
-      const mayBeIdle = this.inputs.shortcuts !== true || at <= (this.#startedAt ?? at)
-      if (hasEffect === undefined && mayBeIdle) return true
-      const isByColumn = this.inputs.shortcuts === true && ['crash$', 'restart$'].includes(name)
-      return this.#played.some(
-        (it) => it.name === name && it.hasEffect && (!isByColumn || it.at === at),
-      )
-    }
-    const fault = this.#played.find((it) => isDrawn(this.inputs[it.name]) && !isExcused(it))
-    if (fault === undefined) return undefined
-    return fault.hasEffect === undefined
-      ? this.#errorAt({ ...fault, value: 'h' }, 'after a fault that it heals: draw one first')
-      : this.#errorAt(fault, TO_TAKE_EFFECT[fault.name])
+  /** A restart of a running server is no slip, but the two are swapped if each precedes its crash, and no crash is in view. */
+  #swapped(): Error | undefined {
+    const [crashes = [], restarts = []] = [this.inputs.crash$, this.inputs.restart$].map((it) =>
+      marblesOf(it, isHot(it) ? this.#origin : this.#startedAt),
+    )
+    const [[at, value] = [Infinity]] = restarts
+    const end = this.#stoppedAt
+    if (at >= end || !isRestartOf(crashes, restarts) || crashes[0]![0] < end) return undefined
+    const expected = 'swapped with crash$, which crashes that server only after the end'
+    return this.#errorAt({ name: 'restart$', at, value }, expected)
+  }
+
+  #outlasted(failure: (() => unknown) | undefined): Error | undefined {
+    if (failure === undefined || !this.#endedUnsettled) return undefined
+    const cause = failure()
+    const [end, until] = [this.#endAt - this.#origin, this.#test!.coveredUntil - this.#origin]
+    return new Error(
+      `the cluster ends at ${end} ms, while its servers still react, but an expected diagram goes on until ${until} ms: ` +
+        `move the end, or shorten the diagram. Run on, the test fails with:\n${messageOf(cause)}`,
+      { cause },
+    )
   }
 
   /** A lost leader stays in a diagram if the cluster ends before its servers miss the heartbeats. */
   #cutShort(): Error | undefined {
-    // The second timeout leaves time for heartbeats that are on their way.
-    const wait = 2 * (this.inputs.electionTimeout ?? electionTimeoutFor(this.inputs))[1]
+    const wait = this.#reactionTime
     const end = this.#stoppedAt
     const faults = [...this.#played, ...this.#known.filter(({ at }) => at === end)]
     for (const diagram of this.#test!.leaderDiagrams.filter(({ ids }) => ids === this.ids)) {

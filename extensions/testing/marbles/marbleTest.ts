@@ -2,7 +2,7 @@ import { asyncScheduler } from 'rxjs'
 import { TestScheduler } from 'rxjs/testing'
 import type { Millis, NodeId } from '../../../lib/protocol/types.ts'
 import { runningScheduler } from '../../../lib/support/virtualRun.ts'
-import type { Drawing, LeaderDiagram } from './drawings.ts'
+import type { Drawing, Expected, LeaderDiagram } from './drawings.ts'
 import type { Inputs } from './inputChecks.ts'
 import { watchObservableDiagrams } from './observableDiagrams.ts'
 
@@ -11,7 +11,12 @@ const MAX_ACTIONS = 100_000
 const WATCH_MS = 100
 
 /** Looks for a slip in the inputs of a test that has ended. */
-type Check = (hasFailed: boolean) => Error | undefined
+type Check = (failure: (() => unknown) | undefined) => Error | undefined
+
+/** A call of `expectObservable` or `expectSubscriptions`, as RxJS keeps it. */
+interface Comparison {
+  readonly actual: unknown
+}
 
 const tests = /* @__PURE__ */ new WeakMap<TestScheduler, MarbleTest>()
 
@@ -32,9 +37,13 @@ export class MarbleTest {
   readonly drawings: Drawing[] = []
   readonly leaderDiagrams: LeaderDiagram[] = []
   readonly clusters: { readonly ids: readonly NodeId[]; readonly inputs: Inputs }[] = []
+  readonly expected: Expected[] = []
+  /** While a cluster runs on after its end, only the diagrams that go on beyond this time are checked. */
+  overtimeAfter: Millis | undefined
+  readonly #hots: TestScheduler['hotObservables'] = []
+  readonly #comparisons: Comparison[] = []
   #observedUntil: Millis = -Infinity
   #observesEnd = false
-  #usesExpectObservable = false
   #failure: (() => unknown) | undefined
 
   constructor(readonly scheduler: TestScheduler) {
@@ -43,8 +52,9 @@ export class MarbleTest {
       tests.delete(scheduler)
       for (const method of ['flush', 'run']) Reflect.deleteProperty(scheduler, method)
     }
-    const stopWatching = watchObservableDiagrams((length, hasEnd) => {
-      this.#observedUntil = Math.max(this.#observedUntil, length)
+    const stopWatching = watchObservableDiagrams((diagram, hasEnd) => {
+      this.expected.push(diagram)
+      this.#observedUntil = Math.max(this.#observedUntil, diagram.until)
       this.#observesEnd ||= hasEnd
     })
     scheduler.flush = () => (stopWatching(), this.#finish(flush))
@@ -58,7 +68,30 @@ export class MarbleTest {
   }
 
   get hasExpectations(): boolean {
-    return this.assertedUntil >= 0 || this.#usesExpectObservable
+    return this.assertedUntil >= 0 || this.#comparisons.length > 0
+  }
+
+  /** Each `hot()` that never had a subscriber, unless `expectSubscriptions` asserts that. */
+  get unusedHots(): readonly unknown[] {
+    return this.#hots.filter(
+      ({ subscriptions }) =>
+        subscriptions.length === 0 && !this.#comparisons.some((it) => it.actual === subscriptions),
+    )
+  }
+
+  /**
+   * Whether the test claims that nothing happens from now until after `time`. It does not if it draws anything from now on,
+   * such as the end of a stream, because a longer run would move that.
+   */
+  claimsSilenceBeyond(time: Millis): boolean {
+    const now = this.scheduler.now()
+    const observed = this.expected.filter(({ stream }) => stream === undefined)
+    return (
+      this.expected.some(({ until, stream }) => until > time && stream?.hasEnded !== true) &&
+      this.expected.every((it) => it.lastMarbleAt < now && it.stream?.holdsSoFar() !== false) &&
+      observed.length === this.#comparisons.length &&
+      observed.every(({ until }) => until > time)
+    )
   }
 
   /** Lets the test run to its end, and fail there. Only the first failure counts. */
@@ -80,8 +113,9 @@ export class MarbleTest {
   }
 
   #finish(flush: () => void): void {
-    this.#usesExpectObservable ||=
-      (Reflect.get(this.scheduler, 'flushTests') as unknown[]).length > 0
+    // RxJS empties both lists in its flush.
+    this.#hots.push(...this.scheduler.hotObservables)
+    this.#comparisons.push(...(Reflect.get(this.scheduler, 'flushTests') as Comparison[]))
     try {
       flush()
     } catch (error) {
@@ -89,7 +123,7 @@ export class MarbleTest {
     }
     // A slip explains a wrong diagram, so it comes first.
     for (const check of this.checks) {
-      const slip = check(this.#failure !== undefined)
+      const slip = check(this.#failure)
       if (slip !== undefined) throw slip
     }
     if (this.#failure !== undefined) throw this.#failure()

@@ -1,14 +1,14 @@
 import { TestScheduler } from 'rxjs/testing'
-import type { Millis } from '../../../lib/protocol/types.ts'
+import type { Expected } from './drawings.ts'
 
 let restore: (() => void) | undefined
 
 /**
- * Reports the length of each diagram of `expectObservable`, and whether it draws an end, until the returned function
+ * Reports each diagram of `expectObservable`, and whether it draws an end, until the returned function
  * is called. RxJS drops the dashes behind the last marble, so only its parser sees them.
  */
 export function watchObservableDiagrams(
-  onDiagram: (length: Millis, hasEnd: boolean) => void,
+  onDiagram: (diagram: Expected, hasEnd: boolean) => void,
 ): () => void {
   // A test that throws while it draws never gets to its end.
   restore?.()
@@ -20,7 +20,8 @@ export function watchObservableDiagrams(
       const end = parse
         .call(TestScheduler, `${picture}|`, undefined, undefined, false, true)
         .at(-1)!
-      onDiagram(end.frame, /[|#]/.test(picture))
+      const lastMarbleAt = messages.at(-1)?.frame ?? -Infinity
+      onDiagram({ lastMarbleAt, until: end.frame }, /[|#]/.test(picture))
     }
     return messages
   }

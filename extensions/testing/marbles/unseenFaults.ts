@@ -1,15 +1,10 @@
 // Finds the faults that a test has drawn, but whose effect it cannot have seen.
 import { ConfigError } from '../../../lib/protocol/errors.ts'
 import type { Millis, NodeId } from '../../../lib/protocol/types.ts'
+import type { Fault } from './conditions.ts'
 import type { LeaderDiagram } from './drawings.ts'
-import { OPTION_OF, type StreamName } from './inputChecks.ts'
+import { OPTION_OF } from './inputChecks.ts'
 import type { MarbleTest } from './marbleTest.ts'
-
-export interface Fault {
-  readonly name: StreamName | 'storage'
-  readonly at: Millis
-  readonly value: unknown
-}
 
 /** The error for a drawing that reaches no cluster before `end`, or no server. */
 export function strayDrawing({ drawings, clusters }: MarbleTest, end: Millis): Error | undefined {

@@ -1,4 +1,4 @@
-// Every drawn event takes effect, or the test fails and says why.
+// A test with a slip in its inputs fails, and says why.
 import {
   delay,
   filter,
@@ -68,11 +68,9 @@ describe.each(Object.entries({ cluster, productionCluster }))('%s', (_, create) 
   it.each(pairs)('a test fails if %s and %s are swapped', (one, other) => {
     const swapped = (hot: Hot) => ({
       [other]: INPUTS[one](hot, '20ms', 'c'),
-      [one]: INPUTS[other](hot, '30ms', 'c'),
+      [one]: INPUTS[other](hot, other === 'restart$' ? '80ms' : '30ms', 'c'),
     })
-    expect(test(swapped)).toThrow(
-      /should be (given as|swapped with|a server that is down|a function of)/,
-    )
+    expect(test(swapped)).toThrow(/should be (given as|swapped with|a function of)/)
   })
 
   it.each(FAULTS)(
@@ -115,7 +113,8 @@ describe.each(Object.entries({ cluster, productionCluster }))('%s', (_, create) 
 
   it.each(STREAMS)('a test fails for a late marble behind a pipe in %s', (name) => {
     const late = (hot: Hot) => ({
-      [name]: piped(INPUTS[name](hot, '40ms', 'a')),
+      ...(name === 'restart$' && { crash$: hot('20ms c') }),
+      [name]: piped(INPUTS[name](hot, '40ms', name === 'restart$' ? 'c' : 'a')),
       end: hot('30ms |'),
     })
     expect(test(late)).toThrow('before the end of the cluster at 30 ms')
@@ -151,9 +150,6 @@ describe.each(Object.entries({ cluster, productionCluster }))('%s', (_, create) 
   )
 
   it.each<[string, (hot: Hot) => Options, string]>([
-    ['a restart without a crash', (hot) => ({ restart$: hot('20ms a') }), 'draw its crash'],
-    ['a partition without a |', () => ({ partitions$: network('20ms (abc)') }), 'separate servers'],
-    ['a cut within a server', () => ({ cuts$: cuts('20ms (a>a)') }), 'between two servers'],
     ['piped cuts as partitions', () => ({ partitions$: piped(cuts('20ms (a>b)')) }), 'as cuts$'],
     ['hot() as partitions', (hot) => ({ partitions$: hot('20ms (a|bc)') }), 'as from network('],
     ['groups as cuts', () => ({ cuts$: [[['a'], ['b', 'c']]] }), 'a list of [from, to]'],
@@ -231,17 +227,6 @@ describe.each(Object.entries({ cluster, productionCluster }))('%s', (_, create) 
     },
   )
 
-  it.each([
-    ['partitions$', network, '(c)'],
-    ['cuts$', cuts, '(c>b)'],
-  ] as const)('only productionCluster refuses %s with nothing to heal', (name, draw, fault) => {
-    const idle = test(() => ({ [name]: draw('20ms h') }))
-    if (create === cluster) idle()
-    else expect(idle).toThrow('after a fault that it heals')
-    test(() => ({ [name]: draw('h') }))()
-    test(() => ({ [name]: merge(draw(`15ms ${fault}`), draw('20ms h')) }))()
-  })
-
   it('a group restarts whichever server is down', () => {
     test((hot) => ({ crash$: hot('20ms c'), restart$: hot('30ms (abc)') }))()
   })
@@ -267,15 +252,6 @@ describe.each(Object.entries({ cluster, productionCluster }))('%s', (_, create) 
     expect(() => marbles(({ hot }) => servers.connect(hot('-|')))).toThrow('created inside')
     expect(() => marbles(() => expectLeader(servers).toBe('-'))).toThrow('created inside')
   })
-})
-
-it.each([
-  ['-c-c', '', 'crash$ at 3 ms'],
-  ['-c', '--c-c', 'restart$ at 4 ms'],
-])('productionCluster refuses the repeated marble in "%s" and "%s"', (crashes, restarts, where) => {
-  const run = ({ hot }: RunHelpers) =>
-    productionCluster(3, { crash$: hot(crashes), restart$: hot(restarts) }).connect(hot('9ms |'))
-  expect(() => marbles(run)).toThrow(where)
 })
 
 it('raft() inside run() asks for its scheduler, and elects itself with it', () => {
