@@ -23,14 +23,9 @@ import { MAX_DEATHS, type Phase } from './life.ts'
 import { proposeMark } from './positions.ts'
 import type { Sequence } from './sequence.ts'
 import { whileRunning, type Source } from './source.ts'
+import { Suspicion, type Commit } from './suspicion.ts'
 
 // A handler can end its process, and then that of each next leader. So the log counts the leaders that it never let go.
-
-/** A commit that has waited through so many elections is suspect. Others cost no entry. */
-const SUSPECT_TERMS = 2
-
-/** A leader watches its first commits only: those after the stored position hide the one that kills. */
-const MAX_WATCHED = 1024
 
 const REPEAT_MS = 250
 
@@ -49,7 +44,7 @@ export function pausedAt(source: Source, name: string): Index | undefined {
 /** Writes down the attempts of one leader at suspect commits. */
 export class AttemptLog {
   readonly #term: Term
-  #watched = 0
+  readonly suspicion: Suspicion
   #last: Index = 0
   #stopTask: Subscription | undefined
   /** What the handler has returned last. */
@@ -60,11 +55,14 @@ export class AttemptLog {
     private readonly name: string,
   ) {
     this.#term = source.core.state.term
+    this.suspicion = new Suspicion(source, name, this.#term)
   }
 
-  isSuspect({ index, term }: { readonly index: Index; readonly term: Term }): boolean {
-    if (index === this.#last) return true
-    return this.#term - term >= SUSPECT_TERMS && this.#watched < MAX_WATCHED
+  /** A commit stays suspect while the log has an attempt at it, also one of a former subscription. */
+  isSuspect(commit: Commit): boolean {
+    const { index } = commit
+    const attempts = this.source.driver.facts().consumers.attempts.get(this.name)
+    return index === this.#last || index === attempts?.index || this.suspicion.isSuspect(commit)
   }
 
   deathsAt(index: Index | undefined): number {
@@ -92,7 +90,6 @@ export class AttemptLog {
   /** Returns whether the attempt is committed. */
   *begin(index: Index): Sequence<boolean> {
     const { source, name } = this
-    if (index !== this.#last) this.#watched++
     this.#last = index
     this.#enqueue(index, source.settings.scheduler.now() + PROOF_MS)
     this.#stopTask ??= source.handlers.add(
@@ -138,7 +135,7 @@ export class AttemptLog {
   close(): void {
     const { inHand, source } = this
     source.attemptQueue.delete(this.name)
-    if (this.#watched === 0) return
+    if (this.#last === 0) return
     const late$ = timer(PROOF_MS, source.settings.scheduler)
     const handled$ = isPromise(inHand) ? from(inHand).pipe(catchError(() => EMPTY)) : EMPTY
     concat(handled$.pipe(ignoreElements(), takeUntil(late$)), this.#reporting$)

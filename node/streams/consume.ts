@@ -4,6 +4,7 @@ import {
   distinctUntilChanged,
   EMPTY,
   map,
+  noop,
   switchMap,
   tap,
   type Observable,
@@ -18,10 +19,12 @@ import { checkConsume, checkConsumerName } from './checks.ts'
 import { work, type Consumer } from './consumerWork.ts'
 import { orUnwatched } from './orUnwatched.ts'
 import { register } from './register.ts'
+import { reportSurvival } from './reportSurvival.ts'
 import { isReadable, whileRunning, type Source } from './source.ts'
 
 /** Creates `node.consume`. */
 export function createConsume<C>(source: Source<C>) {
+  reportSurvival(source).subscribe({ error: noop })
   const subscribed = new Set<string>()
   const run = (
     given: Omit<Consumer<C>, 'subscribedAt' | 'inContext' | 'isWatched'>,

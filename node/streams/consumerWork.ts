@@ -142,6 +142,7 @@ class TermWork<C> {
         return yield* this.#handle(commit)
       case 'handled':
         this.position.moveTo(commit.index)
+        attempts.suspicion.onHandled(commit)
         return this.output.next(commit)
       case 'withdrawing':
         return yield* attempts.survive()
@@ -197,6 +198,7 @@ class TermWork<C> {
           yield* this.#turnPage()
         if (this.#pace.isPauseDue) yield* this.#pace.pause()
       } while (!this.consumer.takes(this.#commit.command))
+      if (this.attempts.suspicion.isTooFarAhead(this.#commit)) yield* this.position.storeNow()
       return true
     } catch (error) {
       if (!(error instanceof ConsumerBehind)) throw error

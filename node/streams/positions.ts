@@ -69,17 +69,26 @@ export class ConsumerPosition<C> {
 
   *#store(): Sequence {
     const { source, name } = this
-    const { heartbeat, scheduler } = source.settings
     for (;;) {
       if (this.handled <= this.#stored) yield this.#moved$.pipe(take(1))
       else {
         source.handlers.storing.add(name)
-        yield proposeMark(source, { consumer: name, index: this.handled }).pipe(
-          catchError(() => timer(heartbeat, scheduler)),
-        )
+        yield this.#tryToStore()
         source.handlers.storing.delete(name)
       }
     }
+  }
+
+  /** Waits until the position is stored. To wait for the entry in flight first would double the round trips. */
+  *storeNow(): Sequence {
+    while (this.handled > this.#stored) yield this.#tryToStore()
+  }
+
+  #tryToStore(): Observable<unknown> {
+    const { heartbeat, scheduler } = this.source.settings
+    return proposeMark(this.source, { consumer: this.name, index: this.handled }).pipe(
+      catchError(() => timer(heartbeat, scheduler)),
+    )
   }
 
   /** If this fails, the next consumer repeats some commits. */

@@ -44,6 +44,10 @@ export function markIn(batch: Batch): Mark | undefined {
   return PATTERN.test(text) ? (JSON.parse(text) as Mark) : undefined
 }
 
+/** False for most batches that are no `survived`, without decoding them. */
+export const mayListTerms = ({ kind, bytes }: Batch): boolean =>
+  kind === 'noop' && bytes[bytes.length - 2] === ']'.charCodeAt(0)
+
 export function partVersionsIn(batch: Batch): PartVersions | undefined {
   if (controlIn(batch) !== 'versionsMark') return undefined
   try {

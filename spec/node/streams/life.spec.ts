@@ -14,8 +14,12 @@ class Model {
   readonly calls: number[] = []
   readonly handled: number[] = []
   term = 1
-  deaths = 0
+  /** The terms that have ended during an announced attempt at the first commit. */
+  #deaths: number[] = []
+  /** The terms whose leader has not said that it lives. */
+  readonly #open = new Set([1])
   #isAnnounced = false
+  #wasAnnounced = false
 
   /** Ends the work of the present phase, and goes on to one that waits for the outside. */
   finish(ok = true, isSkipped = false): void {
@@ -23,6 +27,11 @@ class Model {
     const { phase } = this.life
     if (phase === 'handling') this.calls.push(this.waiting[0]!.command)
     else this.#isAnnounced = phase === 'announcing'
+    if (phase === 'announcing') {
+      this.#wasAnnounced = true
+      this.#open.add(this.term)
+    }
+    if (phase === 'withdrawing') this.#open.delete(this.term)
     if (phase === 'handled') this.handled.push(this.drop())
     if (phase === 'reading') this.read()
     else if (phase === 'handled' || phase === 'announcing' || phase === 'withdrawing') this.finish()
@@ -33,21 +42,31 @@ class Model {
   }
 
   drop(): number {
-    this.deaths = 0
+    this.#deaths = []
+    this.#wasAnnounced = false
     return this.waiting.shift()!.command
   }
 
+  resume(): void {
+    for (const term of this.#deaths.splice(0)) this.#open.delete(term)
+  }
+
   restart(isDeath: boolean): void {
-    if (isDeath && this.#isAnnounced) this.deaths++
-    this.#isAnnounced = false
-    this.term++
+    if (isDeath && this.#isAnnounced) this.#deaths.push(this.term)
+    if (!isDeath) this.#open.delete(this.term)
+    this.#isAnnounced = this.#wasAnnounced = false
+    this.#open.add(++this.term)
     this.life = READING
     this.read()
   }
 
   #situation(isSkipped: boolean): Situation {
-    const isSuspect = this.term - (this.waiting[0]?.term ?? this.term) >= 2
-    return { isSkipped, deaths: this.deaths, isHeld: false, isSuspect, hasRival: false }
+    const since = this.waiting[0]?.term ?? this.term
+    const silent = [...this.#open].filter((term) => term >= since && term < this.term)
+    const deaths = this.#deaths.length
+    const isSuspect =
+      silent.length >= 2 || deaths > 0 || this.#wasAnnounced || !this.#open.has(this.term)
+    return { isSkipped, deaths, isHeld: false, isSuspect, hasRival: false }
   }
 }
 
@@ -96,7 +115,7 @@ it('a consumer lives as its pure machine says, whatever its handler, its process
         model.finish(true, true)
       } else if (act === 'resume') {
         collect(node.resumeConsumer('mailer'))
-        model.deaths = 0
+        model.resume()
         if (phase === 'paused') model.finish()
       } else if (act === 'stop' || act === 'crash') {
         if (act === 'stop') void node.stop({ timeout: 20 })

@@ -2,7 +2,7 @@ import { noop } from 'rxjs'
 import type { Index } from '../../../../lib/protocol/types.ts'
 import type { Running, Stage } from './stage.ts'
 
-/** The leaders of a commit's own term and of the next are not watched. Three more deaths pause the consumer. */
+/** Two deaths narrow the search for the commit. Three more deaths pause the consumer. */
 const MAX_DEATHS = 5
 
 const POLL_MS = 100
