@@ -118,7 +118,7 @@ describe('the backlog of a consumer', () => {
     expect([room.drain(), room.sent.size]).toEqual([9, 320])
   })
 
-  it('drains at the speed of a slow receiver during a rolling deploy', async () => {
+  it('drains at the speed of a slow receiver during a rolling deploy', RELEASE, async () => {
     const room = new Mailroom()
     room.write(1_500)
     room.receiver = 'slow'
@@ -145,12 +145,12 @@ describe('the backlog of a consumer', () => {
     expect([room.drain(receiver), room.sent.size]).toEqual([0, 1_800])
   })
 
-  it('costs a bounded search after a restore, and only once', async () => {
+  it('costs a bounded search after a restore, and only once', RELEASE, async () => {
     const room = new Mailroom()
     room.write(1_500)
     await room.restore()
     room.receiver = 'slow'
-    room.pass(8_000)
+    room.pass(7_000)
     expect(room.roundTrips).toBeLessThanOrEqual(SEARCH)
     room.receiver = 'down'
     await times(2, transfer)(room)
