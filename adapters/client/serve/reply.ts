@@ -1,4 +1,4 @@
-import { isRaftError, type Outcome } from '../../../lib/protocol/errors.ts'
+import { codeOf, type Outcome } from '../../../lib/protocol/errors/raftError.ts'
 import { ATTEMPT, type Attempt } from '../../../lib/support/attempt.ts'
 import type { Index, Term } from '../../../lib/protocol/types.ts'
 import type { SubmitObserver } from '../../../lib/types/node.ts'
@@ -88,12 +88,8 @@ export class ProposalCallback<R> implements SubmitObserver<R> {
  * Every release of the client takes an expired session for the answer to its own attempt, and sends the command in a
  * new one. If this server's earlier attempt may have taken effect, the client must get the error of that attempt.
  */
-function withDoubt(error: unknown, attempt: Attempt | undefined): unknown {
-  const isExpired = isRaftError(error) && error.code === 'session-expired'
-  const isKnown =
-    !isExpired || error.outcome === 'none' || ('wasApplied' in error && error.wasApplied === true)
-  return isKnown ? error : (attempt?.unknownOutcome ?? error)
-}
+const withDoubt = (error: unknown, attempt: Attempt | undefined): unknown =>
+  codeOf(error) === 'session-expired' ? (attempt?.unknownOutcome ?? error) : error
 
 /** A result of coordination has the events of topics that the client may not watch. Only servers need them. */
 function withoutTopics<R>(result: R): R {

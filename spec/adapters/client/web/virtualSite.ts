@@ -80,6 +80,8 @@ export class VirtualSite {
   readonly unreachable = new Set<string>()
   /** Servers that the others hear, and that hear nothing. */
   readonly deaf = new Set<string>()
+  /** Whether the leader's replies to forwarded commands get lost. */
+  losesReplies = false
   speed = FAST
   leader = ''
   /** The server to which `ip_hash` sends the clients. */
@@ -128,6 +130,7 @@ export class VirtualSite {
       storage: memory(this.#disks.get(id)),
       transport: pipe(
         filter(({ to }) => !this.deaf.has(to)),
+        filter(({ message }) => !(this.losesReplies && message.type === 'forwarded')),
         this.#peers.join(id),
       ),
       heartbeat: 200,
