@@ -24,7 +24,7 @@ import { captureContext, type InContext } from '../../lib/support/asyncContext.t
 import { Deadlines } from '../../lib/support/deadlines.ts'
 import { NodeSubscription } from './nodeSubscription.ts'
 import type { Notices } from '../notices/notices.ts'
-import { HeldResults } from '../streams/views/heldResults.ts'
+import { HeldResults } from './heldResults.ts'
 import { Ordering } from './proposals/ordering.ts'
 import { Proposals } from './proposals/proposals.ts'
 import { IndexReads } from './reads/indexReads.ts'

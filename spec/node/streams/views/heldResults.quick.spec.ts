@@ -2,6 +2,7 @@ import { concat, firstValueFrom, last, noop, of, take, throwError, type Observab
 import { combine, partsOf, type CommandFailed } from 'rxraft'
 import { propose, query } from 'rxraft/operators'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { ATTEMPT, type Cancelling } from '../../../../lib/support/attempt.ts'
 import type { AwaitableCalls } from '../../../../lib/types/awaitable.ts'
 import { VirtualCluster } from '../../../support/virtualCluster.ts'
 import { account, collect, upTo } from '../support.ts'
@@ -135,8 +136,7 @@ describe('a result that waits', () => {
     ])
     world.passUntilLag()
     end(world, abort)
-    expect((await servers.settle(results)).map(([, total]) => total)).toEqual([1, 1, 1])
-    expect(await results).toMatchObject([
+    expect(await servers.settle(results)).toMatchObject([
       [1, 1],
       [expect.any(Number), 1],
       ['command-failed', 1],
@@ -160,6 +160,19 @@ describe('a result that waits', () => {
     servers.pass(200)
     expect(oldest()).toBe(2)
   })
+})
+
+it('an observer of submit hears of each stage, and can withdraw its command', () => {
+  const { servers, node } = start('a')
+  const stages: string[] = []
+  const note = (stage: string) => () => void stages.push(stage)
+  const [queued, committed, applied] = ['queued', 'committed', 'applied'].map(note)
+  const withdrawn: Cancelling = { [ATTEMPT]: undefined }
+  node.submit(1, { queued: queued!, committed: committed!, applied: applied!, failed: noop })
+  node.submit(1, Object.assign(withdrawn, { applied: applied!, failed: noop }), { ordered: true })
+  expect(withdrawn[ATTEMPT]?.withdraw()).toBe('none')
+  servers.pass(50)
+  expect(stages).toEqual(['queued', 'committed', 'applied'])
 })
 
 it('a subscriber of a selector gets the result of its own apply', async () => {

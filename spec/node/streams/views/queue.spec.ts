@@ -159,7 +159,9 @@ describe('after commands of another part, a live query that reads the clock', ()
 
   it.each(['the application', 'a client'])('of %s runs once, within a second', (caller) => {
     const { node, clock, pass, tick } = start()
-    const seen = collect(caller === 'a client' ? liveAnswers(node, clock)(0) : node.liveQuery(0))
+    const seen = collect(
+      caller === 'a client' ? liveAnswers(node, clock)({ value: 0 } as never) : node.liveQuery(0),
+    )
     pass(2_000)
     const ticked = clock.now()
     for (const _ of upTo(10)) tick()

@@ -1,16 +1,21 @@
-import type { SchedulerLike } from 'rxjs'
-import { isResult, type Hold } from '../../../lib/boundary/hold.ts'
-import { Fifo } from '../../../lib/protocol/support/fifo.ts'
-import type { Index, Term } from '../../../lib/protocol/types.ts'
-import type { InContext } from '../../../lib/support/asyncContext.ts'
-import { ATTEMPT, noteAttempt, type Attempt } from '../../../lib/support/attempt.ts'
-import { PASSAGE, type Retrying } from '../../../lib/support/commandRules.ts'
-import { callSafely } from '../../../lib/support/report.ts'
-import { TurnEnd } from '../../../lib/support/turnEnd.ts'
-import type { SubmitObserver } from '../../../lib/types/node.ts'
-import type { ViewQueue } from './queue.ts'
+import type { Observable, SchedulerLike } from 'rxjs'
+import { isResult, type Hold } from '../../lib/boundary/hold.ts'
+import { Fifo } from '../../lib/protocol/support/fifo.ts'
+import type { Index, Term } from '../../lib/protocol/types.ts'
+import type { InContext } from '../../lib/support/asyncContext.ts'
+import { ATTEMPT, noteAttempt, type Attempt } from '../../lib/support/attempt.ts'
+import { PASSAGE, type Retrying } from '../../lib/support/commandRules.ts'
+import { callSafely } from '../../lib/support/report.ts'
+import { TurnEnd } from '../../lib/support/turnEnd.ts'
+import type { SubmitObserver } from '../../lib/types/node.ts'
 
-type Selectors = Pick<ViewQueue, 'isEmpty' | 'mayLag' | 'round' | 'worked$'>
+/** The queue that runs the selectors of a node. */
+interface Selectors {
+  readonly isEmpty: boolean
+  readonly mayLag: boolean
+  readonly worked$: Observable<void>
+  round(): () => boolean
+}
 
 /** The results of one turn wait for the same runs. */
 interface Round {
