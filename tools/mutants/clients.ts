@@ -4,6 +4,8 @@ const TABLE = { spec: 'spec/adapters/client/allow.spec.ts' }
 const CHECKS = { spec: 'spec/adapters/client/allow.checks.spec.ts' }
 const SESSIONS = { spec: 'spec/adapters/client/allow.sessions.spec.ts' }
 const LIVE = { spec: 'spec/adapters/client/client.liveQuery.spec.ts' }
+const SECRETS = { spec: 'spec/adapters/client/web/secrets.spec.ts' }
+const WRITES = { spec: 'spec/adapters/client/allow.writes.spec.ts' }
 
 const serve = (name: string): string => `adapters/client/serve/${name}.ts`
 
@@ -143,5 +145,41 @@ export const clients: readonly Mutant[] = [
     find: 'this.query.check()',
     replace: "'same' as ReturnType<CheckedQuery['check']>",
     setting: LIVE,
+  },
+  {
+    name: 'client-live-last-answer-unchecked',
+    known: [],
+    defect: 'During a check, the query is what the client has sent, and a stop runs it.',
+    file: serve('checkedQuery'),
+    find: 'const ruling = this.permissions',
+    replace: 'this.#query = { ...this.#query, get: () => draft }; const ruling = this.permissions',
+    setting: SECRETS,
+  },
+  {
+    name: 'client-live-key-misses-hidden-fields',
+    known: [],
+    defect: 'Two users share a run if their queries differ only in a field that is not enumerable.',
+    file: 'node/streams/queryKey.ts',
+    find: '? Reflect.ownKeys(value) : []',
+    replace: '? Object.keys(value) : []',
+    setting: SECRETS,
+  },
+  {
+    name: 'client-check-writes-after-its-answer',
+    known: [],
+    defect: 'A check that has kept a command changes it while it waits.',
+    file: serve('permissions'),
+    find: 'if (this.isWritable) this.#kept',
+    replace: 'if (!this.isWritable) this.#kept',
+    setting: SECRETS,
+  },
+  {
+    name: 'client-live-error-unchecked',
+    known: [],
+    defect: 'A client gets what the handler of a live query throws without a check.',
+    file: serve('liveSender'),
+    find: 'isRaftError(error) && error.retryable',
+    replace: 'error',
+    setting: WRITES,
   },
 ]

@@ -8,6 +8,7 @@ import { msgpack } from '../../../lib/codec.ts'
 import { Overloaded } from '../../../lib/protocol/errors.ts'
 import { defineMachine } from '../../../node/main.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
+import { HIDING_PLACES } from '../../support/hidingPlaces.ts'
 import { ALL, IN_A_HURRY, yes } from './allowRig.ts'
 import { TestCluster, useWireHere } from './harness.ts'
 import { RawCaller, type RequestType } from './rawCaller.ts'
@@ -210,6 +211,54 @@ describe('live queries', () => {
     }
     await expect.poll(() => seen).toEqual(['admin 0', 'guest 1', 'guest 2', 'admin 3'])
   })
+
+  it.each([
+    ['it goes on with the new user', 'guest', ['admin 0', 'guest 1']],
+    ['a refusal takes its place', undefined, ['admin 0', 'log in first']],
+    ['it reaches a user who may still see it', 'admin', ['admin 0', 'only for admin']],
+  ])('the error of a handler needs a check as an answer does: %s', async (_, next, expected) => {
+    let user: string | undefined = 'admin'
+    const query = (posts: number, { user }: Named) => {
+      if (posts > 0 && user === 'admin') throw new Error('only for admin')
+      return `${String(user)} ${posts}`
+    }
+    const { sites, node } = await open(
+      allowWith((value) => (value.user = user) !== undefined || 'log in first'),
+      { machine: { initial: 0, apply: post, query } },
+    )
+    const seen: unknown[] = []
+    sites
+      .client()
+      .liveQuery(POSTS as never)
+      .subscribe({ next: (it) => seen.push(it), error: (error: Error) => seen.push(error.message) })
+    await eventually(() => seen.length === 1)
+    user = next
+    await node.apply(POST as never)
+    await eventually(() => seen.length === 2)
+    expect(seen).toEqual(expected.map((it) => expect.stringContaining(it) as unknown))
+  })
+
+  it.each(Object.entries(HIDING_PLACES))(
+    'each answer is for the user of its own check, who is in %s',
+    async (_, { hide, find }) => {
+      let user = 'ann'
+      const query = (posts: number, { user }: Named) => `${String(find(user as never))} ${posts}`
+      const { sites, node } = await open(
+        allowWith((value) => Boolean((value.user = hide(user)))),
+        { machine: { initial: 0, apply: post, query } },
+      )
+      const seen: unknown[] = []
+      sites
+        .client()
+        .liveQuery(POSTS as never)
+        .subscribe((it) => seen.push(it))
+      await eventually(() => seen.length === 1)
+      user = 'bob'
+      await node.apply(POST as never)
+      await eventually(() => seen.length === 2)
+      expect(seen).toEqual(['ann 0', 'bob 1'])
+    },
+  )
 
   it('each check gets the binary values that the client has sent', async () => {
     const { sites, node } = await open(allowWith(({ user }) => ++(user as Uint8Array)[0]! > 0))
