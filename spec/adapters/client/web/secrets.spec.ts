@@ -204,7 +204,7 @@ itSampled(CASES, 5)(
     const site = await VirtualSite.open(PATHS.ip_hash, logins[checks], seed, {
       machine: vault,
       log: false,
-    } as never)
+    })
     const visitors = new Visitors(site)
     site.home = site[server]
     const leader = () => site.running.get(site.leader)?.node

@@ -98,7 +98,11 @@ export class VirtualSite {
     private readonly path: Path,
     private readonly options: Partial<ServeWebSocketsOptions<unknown, unknown>>,
     seed: number,
-    private readonly limits: { readonly maxSessions?: number },
+    private readonly limits: {
+      readonly maxSessions?: number
+      readonly machine?: object
+      readonly log?: false
+    },
   ) {
     this.#random = seeded(seed)
   }
@@ -137,7 +141,7 @@ export class VirtualSite {
       electionTimeout: [600, 1_200],
       scheduler: this.clock,
       random: this.#random,
-      ...this.limits,
+      ...(this.limits as object),
     }) as unknown as Running['node']
     node.leader$.subscribe((leader) => leader?.id === id && (this.leader = id))
     const http = createServer()
