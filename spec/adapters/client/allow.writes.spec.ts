@@ -260,6 +260,24 @@ describe('live queries', () => {
     },
   )
 
+  it('pages whose checks write equal data share one run, which no recheck repeats', async () => {
+    let runs = 0
+    const query = (posts: number) => (runs++, posts)
+    const check = (value: Named) => Boolean((value.user = { id: 7, since: new Date(0) }))
+    const more = { machine: { initial: 0, apply: post, query }, strict: false }
+    const { sites, node } = await open(allowWith(check), more)
+    const seen: unknown[] = []
+    const client = sites.client()
+    for (let i = 0; i < 50; i++)
+      client.liveQuery({ ...POSTS, user: i } as never).subscribe((it) => seen.push(it))
+    await eventually(() => seen.length === 50)
+    runs = 0
+    await node.apply(POST as never)
+    await eventually(() => seen.length === 100)
+    // The entry that opens the session may cause a run too.
+    expect(runs).toBeLessThanOrEqual(2)
+  })
+
   it('each check gets the binary values that the client has sent', async () => {
     const { sites, node } = await open(allowWith(({ user }) => ++(user as Uint8Array)[0]! > 0))
     const seen: unknown[] = []
