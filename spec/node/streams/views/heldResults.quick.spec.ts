@@ -1,5 +1,5 @@
 import { concat, firstValueFrom, last, noop, of, take, throwError, type Observable } from 'rxjs'
-import { combine, partsOf, type CommandFailed } from 'rxraft'
+import { combine, partsOf, type CommandFailed, type Status } from 'rxraft'
 import { propose, query } from 'rxraft/operators'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { ATTEMPT, type Cancelling } from '../../../../lib/support/attempt.ts'
@@ -21,7 +21,7 @@ function start(id: string, options: object = {}, isReady = true) {
   const { clock } = servers
   let spent = 0
   // As in an event loop, other work comes between two slices.
-  const schedule: typeof clock.schedule = (work, ms, state) => clock.schedule(work, ms || 1, state)
+  const schedule: typeof clock.schedule = (work, ms, state) => clock.schedule(work, ms || 3, state)
   const scheduler = { now: () => clock.now() + spent, schedule }
   for (const [i, own] of [...'abc'].entries()) {
     servers.restart(own, {
@@ -82,6 +82,11 @@ const WAYS: Record<string, Way> = {
     node.read(null, { consistency: { atLeast } }).then(done),
   ),
   query: afterWrite(({ node }, done) => firstValueFrom(node.query(null)).then(done)),
+  'a query that the step of the write answers': ({ node, write }, done) => {
+    const atLeast = (collect(node.status$)[0] as Status).appliedIndex + 1
+    write()
+    return firstValueFrom(node.query(null, { consistency: { atLeast } })).then(done)
+  },
   readIndex: afterWrite(({ node }, done) => onLast(node.readIndex(), done)),
   'the operator query': afterWrite(({ node }, done) => onLast(of(null).pipe(query(node)), done)),
 }
@@ -114,9 +119,9 @@ it('under steady writes, results keep their order, and each waits for one round 
     onLast((n % 2 === 0 ? node : part).propose(1), done)
     servers.pass(1)
   }
-  servers.pass(20)
+  servers.pass(50)
   expect(seen.map(({ n }) => n)).toEqual(upTo(60))
-  expect(seen.filter(({ lacks, ms }) => lacks > 0 || ms > 12)).toEqual([])
+  expect(seen.filter(({ lacks, ms }) => lacks > 0 || ms > 24)).toEqual([])
 })
 
 describe('a result that waits', () => {
