@@ -30,6 +30,7 @@ const ADAPTER_VALUES = [
   ],
   './lib/support/memory.ts',
   './lib/support/emitEach.ts',
+  './lib/support/writeWhole.ts',
   './lib/results/*',
   './lib/contracts/*',
   ...['./lib/options/names.ts', './lib/options/optionCheck.ts'],

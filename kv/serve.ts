@@ -200,7 +200,7 @@ function startServices(
   running.add(lines$.subscribe({ next, error }))
   running.add(limits.watch(node).subscribe({ next, error }))
   running.add(expireKeys(node, clock).subscribe({ error: () => undefined }))
-  running.add(writeMembershipMarker(node, options.data).subscribe({ error: () => undefined }))
+  running.add(writeMembershipMarker(node, options.data).subscribe({ next, error: () => undefined }))
   running.add(
     serveStoreClients(node, changes, server, { ...options, limits, gate }, security).subscribe({
       next,

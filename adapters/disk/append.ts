@@ -1,6 +1,25 @@
-import { alignDown } from './alignedBuffer.ts'
-import type { FollowUp } from './calls.ts'
-import type { FileSystem } from './fileSystem.ts'
+import { noProgress } from '../../lib/support/writeWhole.ts'
+import { alignDown, BLOCK } from './alignedBuffer.ts'
+import { codeOf, type FollowUp } from './calls.ts'
+
+/** The calls of the hot path. They take callbacks, because a promise costs more than a small write. */
+export interface Appending {
+  /** Open flag that makes each write durable before it returns; 0 if a write needs a `datasync` after it. */
+  readonly durableFlag: number
+  /** A write counts as durable without any sync. */
+  readonly skipsSync?: true
+  /** May write fewer than `length` bytes. */
+  write(
+    fd: number,
+    bytes: Uint8Array,
+    offset: number,
+    length: number,
+    position: number,
+    done: (error: Error | null, written: number) => void,
+    followUp?: FollowUp,
+  ): void
+  datasync(fd: number, done: (error: Error | null) => void, followUp?: FollowUp): void
+}
 
 type Done = (error: Error | null) => void
 
@@ -9,7 +28,7 @@ type Done = (error: Error | null) => void
  * that makes them durable, so it costs no wake-up of a thread.
  */
 export function append(
-  files: FileSystem,
+  files: Appending,
   fd: number,
   bytes: Uint8Array,
   position: number,
@@ -23,9 +42,12 @@ export function append(
   )
 }
 
-/** Writes all bytes. After a short write it continues at the block border before it. Does not retry errors. */
+/**
+ * Writes all bytes. After a short write it continues at the block border before it, as direct writes must. So less than a
+ * block is no progress. Does not retry errors.
+ */
 export function writeAll(
-  files: FileSystem,
+  files: Pick<Appending, 'write'>,
   fd: number,
   bytes: Uint8Array,
   position: number,
@@ -34,13 +56,30 @@ export function writeAll(
 ): void {
   const { length } = bytes
   let offset = 0
+  let stalledAt = -1
   const onWritten = (error: Error | null, written: number): void => {
     if (error !== null) return done(error)
     const end = nextOffset(offset, written, length)
-    if (end === offset) return done(tooShortError(length - offset))
+    if (end === offset) return onStalled(written)
     offset = end
     if (offset < length) return next()
     done(null)
+  }
+  // The system names its cause, such as a full disk, only when it is asked for the rest of the block.
+  const onStalled = (written: number): void => {
+    if (written === 0 || stalledAt === offset) return done(noProgress(written, length - offset))
+    stalledAt = offset
+    const from = offset + written
+    files.write(
+      fd,
+      bytes,
+      from,
+      Math.min(offset + BLOCK, length) - from,
+      position + from,
+      (error) =>
+        // A direct write may not begin within a sector.
+        error === null || codeOf(error) === 'EINVAL' ? next() : done(error),
+    )
   }
   const next = (): void => {
     const rest = length - offset
@@ -61,12 +100,9 @@ function nextOffset(offset: number, written: number, length: number): number {
   return end === length ? end : alignDown(end)
 }
 
-const tooShortError = (length: number): Error =>
-  new Error(`the disk wrote less than one block of ${length} bytes`)
-
 /** Writes `bytes` durably to a file. */
 export function appendAll(
-  files: FileSystem,
+  files: Appending,
   fd: number,
   bytes: Uint8Array,
   position = 0,

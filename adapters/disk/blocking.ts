@@ -3,6 +3,8 @@ import { randomBytes } from 'node:crypto'
 import * as fs from 'node:fs'
 import { devNull, tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { writeWholeSync } from '../../lib/support/writeWhole.ts'
+import { writeFileHere } from './wholeFiles.ts'
 
 export interface FileFacts {
   readonly ino: bigint
@@ -30,8 +32,7 @@ export const bytesIn = (path: string): Buffer => fs.readFileSync(path)
 export const textIn = (path: string): string | undefined =>
   isThere(path) ? bytesIn(path).toString() : undefined
 
-export const writeDurably = (path: string, text: string): void =>
-  fs.writeFileSync(path, text, { flush: true })
+export const writeDurably = (path: string, text: string): void => writeFileHere(path, text, true)
 
 export const sizeOf = (fd: number): number => fs.fstatSync(fd).size
 
@@ -42,8 +43,7 @@ export const fillFrom = (fd: number, bytes: Uint8Array, position: number): boole
   fs.readSync(fd, bytes, 0, bytes.length, position) === bytes.length
 
 export function overwriteDurably(fd: number, bytes: Uint8Array, position: number): void {
-  for (let at = 0; at < bytes.length;)
-    at += fs.writeSync(fd, bytes, at, bytes.length - at, position + at)
+  writeWholeSync(bytes, (at) => fs.writeSync(fd, bytes, at, bytes.length - at, position + at))
   fs.fdatasyncSync(fd)
 }
 
@@ -67,7 +67,7 @@ export function probeDescriptors(count: number): unknown {
 
 /** The same for a write, because only that meets a quota. Its bytes are random, because a file system may compress them. */
 export function probeSpace(path: string, size: number): unknown {
-  const error = errorOf(() => fs.writeFileSync(path, randomBytes(size)))
+  const error = errorOf(() => writeFileHere(path, randomBytes(size), false))
   errorOf(() => fs.rmSync(path, { force: true }))
   return error
 }

@@ -4,7 +4,6 @@
 export type CallName =
   | 'chmod'
   | 'close'
-  | 'copyFile'
   | 'fdatasync'
   | 'fstat'
   | 'fsync'
@@ -23,7 +22,6 @@ export type CallName =
   | 'statfs'
   | 'unlink'
   | 'write'
-  | 'writeFile'
 
 export type Done<T = never> = (error: Error | null, result: T) => void
 

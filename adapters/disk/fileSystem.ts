@@ -2,6 +2,7 @@ import { constants } from 'node:fs'
 import { dirname } from 'node:path'
 import { alignDown, BLOCK, allocBlocks, alignUp } from './alignedBuffer.ts'
 import { alignedPool, canAlign } from './alignedPool.ts'
+import { writeAll, type Appending } from './append.ts'
 import {
   ask,
   codeOf,
@@ -11,12 +12,12 @@ import {
   readText,
   thisThread,
   type Caller,
-  type FollowUp,
 } from './calls.ts'
 import { spaceOf, type Blocks } from './freeSpace.ts'
 import { realDirectory } from './links.ts'
 import { backgroundThread, logThread } from './thread.ts'
 import { untilAvailable } from './untilAvailable.ts'
+import { copyFile, writeFile, writeTo } from './wholeFiles.ts'
 
 export { codeOf }
 // The bundler of declarations refuses an export that destructures.
@@ -27,30 +28,10 @@ export const O_CREAT = constants.O_CREAT
 export const O_TRUNC = constants.O_TRUNC
 export const O_NONBLOCK = constants.O_NONBLOCK
 
-/**
- * Operations of the file system that the storage uses. Promises reject with the system's error.
- *
- * `write` and `datasync` are on the hot path. They take callbacks, because a promise costs more than a small
- * write.
- */
-export interface FileSystem {
-  /** Open flag that makes each write durable before it returns; 0 if a write needs a `datasync` after it. */
-  readonly durableFlag: number
+/** Operations of the file system that the storage uses. Promises reject with the system's error. */
+export interface FileSystem extends Appending {
   /** Open flag for writes that bypass the page cache; 0 if the system has none. */
   readonly directFlag: number
-  /** A write counts as durable without any sync. */
-  readonly skipsSync?: true
-  /** May write fewer than `length` bytes. */
-  write(
-    fd: number,
-    bytes: Uint8Array,
-    offset: number,
-    length: number,
-    position: number,
-    done: (error: Error | null, written: number) => void,
-    followUp?: FollowUp,
-  ): void
-  datasync(fd: number, done: (error: Error | null) => void, followUp?: FollowUp): void
   /** Overwrites the beginning of a file, and does not sync. */
   overwrite(fd: number, text: string): Promise<void>
 
@@ -98,20 +79,24 @@ interface Stats {
   readonly size: number
 }
 
+const writeOn =
+  (caller: Caller): FileSystem['write'] =>
+  (fd, bytes, offset, length, position, done, followUp) =>
+    caller.call('write', [fd, bytes, offset, length, position], done, followUp)
+
 export const fileSystemOn = (caller: Caller): FileSystem => ({
   // Windows lacks the flag, and macOS leaves the data in the drive's cache. `datasync` works on both.
   durableFlag: process.platform === 'linux' ? constants.O_DSYNC : 0,
   // The log is read only at the next start. Caching its pages would cost memory and copies for nothing.
   directFlag: process.platform === 'linux' && canAlign() ? constants.O_DIRECT : 0,
-  write: (fd, bytes, offset, length, position, done, followUp) =>
-    caller.call('write', [fd, bytes, offset, length, position], done, followUp),
+  write: writeOn(caller),
   datasync: (fd, done, followUp) => caller.call('fdatasync', [fd], done, followUp),
-  overwrite: (fd, text) => ask(caller, 'write', fd, text, 0),
+  overwrite: (fd, text) => writeTo(caller, fd, text, 0),
   makeDirectory: (path) => makeDirectory(caller, path),
   list: (directory) => ask(caller, 'readdir', directory),
   readFile: (path) => readFile(caller, path),
   readText: (path) => readText(caller, path),
-  writeText: (path, text, flag) => ask(caller, 'writeFile', path, text, { flag }),
+  writeText: (path, text, flag) => writeFile(caller, path, text, flag),
   read: (fd, length, position) => read(caller, fd, length, position),
   readFull: (fd, bytes, position) => readFull(caller, fd, bytes, position),
   size: async (path) => (await ask<Stats>(caller, 'stat', path)).size,
@@ -131,7 +116,7 @@ export const fileSystemOn = (caller: Caller): FileSystem => ({
   close: (fd) => ask(caller, 'close', fd),
   rename: (from, to) =>
     untilAvailable(() => ask(caller, 'rename', from, to), { pauseAfter: whileOpenElsewhere }),
-  copy: (from, to) => ask(caller, 'copyFile', from, to),
+  copy: (from, to) => copyFile(caller, from, to),
   remove: (path) => ask(caller, 'unlink', path),
 })
 
@@ -200,7 +185,9 @@ async function preallocate(
       // Begin with a single block, the shortest write of the log. Disks with larger sectors refuse it with
       // this flag.
       const length = at === 0 ? BLOCK : Math.min(ZEROS_BYTES, alignUp(size - at))
-      at += alignDown(await ask<number>(caller, 'write', fd, zeros, 0, length, at))
+      const step = zeros.subarray(0, length)
+      await promisify((done) => writeAll({ write: writeOn(caller) }, fd, step, at, done))
+      at += length
       // Direct writes leave nothing to flush, and on a slow disk these syncs would take seconds of a first start.
       if (directFlag === 0) await ask(caller, 'fdatasync', fd)
     }

@@ -2,6 +2,7 @@ import { messageOf, StorageError } from '../../lib/protocol/errors.ts'
 import type { DiskEvent } from '../../lib/protocol/storage.ts'
 import { emitEach } from '../../lib/support/emitEach.ts'
 import { ask, callHere, pool, type CallName } from '../disk/calls.ts'
+import { writeTo } from '../disk/wholeFiles.ts'
 
 // `level()` also runs in browsers, so this cannot import `disk/publish.ts`.
 
@@ -33,7 +34,7 @@ export async function writeReplaced(
   const draft = `${path}.new`
   try {
     await withSync(draft, 'w', async (fd) => {
-      for await (const bytes of backup) await call('writeFile', fd, bytes)
+      for await (const bytes of backup) await writeTo(pool, fd, bytes).catch(refuse)
     })
     await call('rename', draft, path)
     // Windows syncs a directory by itself, and refuses the call.
@@ -55,9 +56,11 @@ async function withSync(path: string, flags: string, write?: (fd: number) => Pro
 }
 
 const call = <T = void>(name: CallName, ...args: unknown[]): Promise<T> =>
-  ask<T>(pool, name, ...args).catch((cause: unknown) => {
-    throw new StorageError(
-      `the repair changed nothing, because it cannot keep a backup of the present state: ${messageOf(cause)}. Remove the cause, and repair again`,
-      { cause },
-    )
-  })
+  ask<T>(pool, name, ...args).catch(refuse)
+
+function refuse(cause: unknown): never {
+  throw new StorageError(
+    `the repair changed nothing, because it cannot keep a backup of the present state: ${messageOf(cause)}. Remove the cause, and repair again`,
+    { cause },
+  )
+}

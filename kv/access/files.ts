@@ -1,4 +1,5 @@
-import { appendFileSync, existsSync, readFileSync, statSync, truncateSync } from 'node:fs'
+import { existsSync, readFileSync, statSync, truncateSync } from 'node:fs'
+import { writeFile } from '../writeFile.ts'
 
 /** Reads a text file in UTF-8 or UTF-16, of which every byte counts. */
 export function readText(path: string): string {
@@ -43,7 +44,7 @@ export function appendLine(path: string, line: string): void {
   const encoding = encodingOf(before)
   const bytes = Buffer.from(added, encoding === 'utf-8' ? 'utf8' : 'utf16le')
   try {
-    appendFileSync(path, encoding === 'utf-16be' ? bytes.swap16() : bytes, { mode: 0o600 })
+    writeFile(path, encoding === 'utf-16be' ? bytes.swap16() : bytes, 'a', 0o600)
   } catch (error) {
     // After a short write, no server would start with the file.
     if (existsSync(path) && statSync(path).size > before.length) truncateSync(path, before.length)

@@ -1,5 +1,6 @@
-import { fstatSync, fsyncSync, statSync, writeFileSync } from 'node:fs'
+import { fstatSync, fsyncSync, statSync, writeSync } from 'node:fs'
 import { Socket } from 'node:net'
+import { writeWholeSync } from 'rxraft/internal'
 
 const STDOUT = 1
 
@@ -9,7 +10,7 @@ export const standardOutput = {
     const stdout: NodeJS.WritableStream = process.stdout
     if (stdout instanceof Socket) stdout.write(text)
     // Node.js ignores a short write to a file, and drops all output to a block device.
-    else reportingErrors(() => writeFileSync(STDOUT, text))
+    else reportingErrors(() => writeBytes(typeof text === 'string' ? Buffer.from(text) : text))
   },
   drained: (): Promise<void> =>
     new Promise((resolve, reject) =>
@@ -26,6 +27,9 @@ export const standardOutput = {
     return own.ino !== 0n && own.ino === other?.ino && own.dev === other.dev
   },
 }
+
+const writeBytes = (bytes: Uint8Array): void =>
+  writeWholeSync(bytes, (at) => writeSync(STDOUT, bytes, at))
 
 function reportingErrors(write: () => void): void {
   try {

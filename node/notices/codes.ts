@@ -169,6 +169,7 @@ export const CODES: Readonly<Record<string, Rule>> = {
   joined: INFO,
   'join-waiting': WARNING,
   'not-member': WARNING,
+  'member-file-failed': WARNING,
   'address-changed': INFO,
   'address-unusable': WARNING,
   'http-open': WARNING,

@@ -10,6 +10,9 @@ import { keysOf, marksOf, readJournal, type Keys } from './journal.ts'
 import { Life } from './life.ts'
 import type { Outcome } from './outcome.ts'
 
+/** Writers that pause, or end, stay far below this while the fault lasts. */
+const MAX_STALLED_WRITES = 100
+
 const earlierOf = ({ machine, chapter }: OfChapter, { root }: Place): string =>
   recordingOf(root, { machine, chapter: (CHAPTERS[chapter] as Chapter).after ?? 'none' })
 
@@ -101,7 +104,7 @@ export function failCall(cell: CallCell, place: Place): Promise<Outcome> {
       if (!life.failure) return true
     }
     // After a failed sync, nobody knows what the disk has.
-    if (own && fault.lasts && !disk.failedCalls().some(({ name }) => name === 'sync'))
+    if (own && fault.isShortage && !disk.failedCalls().some(({ name }) => name === 'sync'))
       experiment.violate('stops-in-shortage', `${step}: ${textOf(life.failure)}`)
     return false
   }
@@ -112,6 +115,9 @@ export function failCall(cell: CallCell, place: Place): Promise<Outcome> {
     if (cell.step === 'stop') await experiment.closeFiles()
     disk.end()
     if (disk.failedCalls().length === 0) return void (experiment.missed = 'the call did not come')
+    const { length } = disk.failedCalls()
+    if (cell.fault === 'NO_PROGRESS' && length > MAX_STALLED_WRITES)
+      experiment.violate('spins', `${length} writes without progress`)
     experiment.notes.add(broken ? 'stopped' : 'ran on')
     await life.recover(broken)
     if (cell.step === 'backup') await life.checkBackup()

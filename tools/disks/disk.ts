@@ -6,9 +6,11 @@ import { fileURLToPath } from 'node:url'
 import { readJournal, type Call, type CallName, type Mark } from './journal.ts'
 
 export interface Fault {
-  readonly code: 'EIO' | 'ENOSPC' | 'EMFILE'
-  /** A shortage fails all these calls for a while. Without them, any call can fail, and does so once. */
+  readonly code: 'EIO' | 'ENOSPC' | 'EMFILE' | 'NO_PROGRESS'
+  /** The fault fails all these calls for a while. Without them, any call can fail, and does so once. */
   readonly lasts?: readonly CallName[]
+  /** A node must wait for its end, and may not stop. */
+  readonly isShortage?: true
   /** The error must name its cause. */
   readonly cause: RegExp
 }
@@ -18,9 +20,17 @@ export const FAULTS = {
   ENOSPC: {
     code: 'ENOSPC',
     lasts: ['create', 'write', 'sync', 'mkdir', 'rename', 'link'],
+    isShortage: true,
     cause: /ENOSPC|space|full/,
   },
-  EMFILE: { code: 'EMFILE', lasts: ['create', 'open', 'list'], cause: /EMFILE|descriptor/ },
+  EMFILE: {
+    code: 'EMFILE',
+    lasts: ['create', 'open', 'list'],
+    isShortage: true,
+    cause: /EMFILE|descriptor/,
+  },
+  // SQLite takes a write of no bytes for a full disk.
+  NO_PROGRESS: { code: 'NO_PROGRESS', lasts: ['write'], cause: /no progress|full/ },
 } as const satisfies Record<string, Fault>
 
 /** Longer than the first delays of each retry, and than the silence before a notice. */
@@ -90,5 +100,6 @@ export class WatchedDisk {
 
 function planOf({ fault, site, nth }: Injection): (string | number)[] {
   const { code, lasts }: Fault = FAULTS[fault]
-  return [nth, constants.errno[code], SHORTAGE_MS, lasts?.join() ?? 'nothing', site]
+  const errno = code === 'NO_PROGRESS' ? -1 : constants.errno[code]
+  return [nth, errno, SHORTAGE_MS, lasts?.join() ?? 'nothing', site]
 }

@@ -18,6 +18,8 @@ export type Violation =
   | 'heals-without-damage'
   /** A replica does not serve again by itself. */
   | 'stays-down'
+  /** A write that makes no progress is repeated without a pause. */
+  | 'spins'
   | 'hang'
   /** The process ends, as by an uncaught error. */
   | 'crash'

@@ -21,6 +21,8 @@
 
 #define REAL(name) ({ static void *real; (__typeof__(&name))(real ?: (real = dlsym(RTLD_NEXT, #name))); })
 #define PATH 512
+// In place of an error number: the call writes no byte, and reports no error.
+#define NO_PROGRESS -1
 
 typedef struct {
   const char *name, *path, *to;
@@ -133,7 +135,7 @@ static void write_down(const Call *call, long result) {
 // With a fault, the journal gets only the calls that it fails.
 static long finish(const Call *call, long result) {
   int error = call->error ?: errno;
-  if (call->error) result = -1;
+  if (call->error) result = call->error == NO_PROGRESS ? 0 : -1;
   if (plan.nth == 0 || call->error) write_down(call, result);
   pthread_mutex_unlock(&turn);
   errno = error;

@@ -5,8 +5,8 @@ import type { Notice } from '../../../lib/protocol/storage.ts'
 import { removeIfThere, type FileSystem } from '../../disk/fileSystem.ts'
 import { makeDirectory } from '../../disk/publish.ts'
 import { descriptorNotice, recordNotice, Shortage } from '../../disk/shortage.ts'
-import { callHere } from '../../disk/calls.ts'
 import { waitForDescriptors } from '../../disk/waitForDescriptors.ts'
+import { writeFileHere } from '../../disk/wholeFiles.ts'
 import { examine, LOSS_FILE, type Examination, type Findings, type Loss } from './findings.ts'
 import type { Release } from './livenessFile.ts'
 import { lockDirectory } from './lock.ts'
@@ -88,8 +88,11 @@ export class Claim<T> implements Handover {
   /** Makes the next start find this damage. It waits for the disk, because the application may end the process next. */
   noteLoss({ id: server, index, lastIndex }: DiskLost): void {
     const loss: Loss = { server, identity: this.#findings.identity, index, lastIndex }
-    const args = [join(this.directory, LOSS_FILE), encodeRecord(loss), { flush: true }]
-    callHere('writeFile', args)
+    try {
+      writeFileHere(join(this.directory, LOSS_FILE), encodeRecord(loss), true)
+    } catch {
+      // The application must read why the node stops, and not that this failed.
+    }
   }
 
   /** Frees the directory, unless a storage has taken it. Never rejects. */

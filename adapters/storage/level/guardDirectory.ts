@@ -1,4 +1,5 @@
 import { ask, askHere, hasFiles, identify, isMissing, openInPlace, pool } from '../../disk/calls.ts'
+import { writeTo } from '../../disk/wholeFiles.ts'
 import type { KeyValueStore } from '../custom/keyValueStore.ts'
 import { damaged, readJson, readRecord, sealJson } from '../custom/records.ts'
 import { STATE } from '../custom/storedLog.ts'
@@ -64,7 +65,7 @@ export function guardDirectory(directory: string | undefined, prefix: string): G
       ...store,
       async write(changes) {
         await store.write([...changes, [WRITES, sealJson({ writes: ++writes })]])
-        await ask(pool, 'write', fd, String(writes).padStart(DIGITS, '0'), 0)
+        await writeTo(pool, fd, String(writes).padStart(DIGITS, '0'), 0)
         await look()
       },
       async close() {

@@ -3,8 +3,10 @@ import { existsSync, rmSync, statSync } from 'node:fs'
 import { lchown, open, realpath, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { take } from 'rxjs'
+import { pool } from '../../../adapters/disk/calls.ts'
 import { poolFileSystem } from '../../../adapters/disk/fileSystem.ts'
 import { publish } from '../../../adapters/disk/publish.ts'
+import { writeTo } from '../../../adapters/disk/wholeFiles.ts'
 import { stopSignal$ } from '../signals.ts'
 
 export type Write = (bytes: string | Uint8Array) => Promise<void>
@@ -36,7 +38,7 @@ export async function replaceFile<T>(path: string, fill: (write: Write) => Promi
 async function writeFile<T>(path: string, fill: (write: Write) => Promise<T>): Promise<T> {
   const file = await open(path, 'w', 0o600)
   try {
-    const result = await fill((bytes) => file.writeFile(bytes))
+    const result = await fill((bytes) => writeTo(pool, file.fd, bytes))
     const kind = await file.stat()
     if (kind.isFile() || kind.isBlockDevice()) await file.sync()
     return result

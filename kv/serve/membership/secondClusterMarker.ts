@@ -1,6 +1,7 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { SecondCluster, type NodeId } from 'rxraft'
+import { writeFile } from '../../writeFile.ts'
 
 /** Has the id of the member with the data. Without it, a supervisor would bring the second cluster back. */
 export const SECOND_CLUSTER_FILE = 'second-cluster'
@@ -9,7 +10,7 @@ export const SECOND_CLUSTER_FILE = 'second-cluster'
 export function markSecondCluster(error: unknown, directory: string): void {
   if (!(error instanceof SecondCluster)) return
   try {
-    writeFileSync(join(directory, SECOND_CLUSTER_FILE), error.peer)
+    writeFile(join(directory, SECOND_CLUSTER_FILE), Buffer.from(error.peer), 'w')
   } catch {
     // The operator must read why the server stops, and not that this failed.
   }

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { nodeFileSystem, type FileSystem } from '../../../adapters/disk/fileSystem.ts'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import { tearAt, temporaryDirectories } from './directories.ts'
-import { faulty, type CallOutcome } from './faulty.ts'
+import { faulty, systemError, type CallOutcome } from './faulty.ts'
 import type { Save } from '../../../lib/protocol/storage.ts'
 import {
   batch,
@@ -101,6 +101,29 @@ describe('a disk that is full', () => {
     node.stop()
     const { batches } = await reopen(fileStorage(nodeFileSystem, path, SEGMENT))
     expect(entriesOf(batches)).toEqual(logAfter([first!, long!]))
+  })
+
+  it('an append that finds no space, although a new segment does, waits with a notice', async () => {
+    let isFull = false
+    const write: FileSystem['write'] = (fd, bytes, offset, length, position, done) => {
+      if (!isFull || length < 8_000)
+        return nodeFileSystem.write(fd, bytes, offset, length, position, done)
+      done(systemError('ENOSPC'), 0)
+    }
+    const path = directory()
+    const node = run(fileStorage({ ...nodeFileSystem, write }, path, SEGMENT))
+    const saves = [...appends(1, 100), ...appends(2, 8_000).slice(1)]
+    await oneByOne(node, saves.slice(0, 1))
+    isFull = true
+    node.save$.next(saves[1]!)
+    await expect.poll(() => codesOf(node)).toEqual(['no-space'])
+    expect(node.saved).toHaveLength(1)
+    isFull = false
+    await node.acknowledged(2)
+    await expect.poll(() => codesOf(node)).toEqual(['no-space', 'space-again'])
+    node.stop()
+    const { batches } = await reopen(fileStorage(nodeFileSystem, path, SEGMENT))
+    expect(entriesOf(batches)).toEqual(logAfter(saves))
   })
 
   it('a storage that waits for disk space closes at once', async () => {

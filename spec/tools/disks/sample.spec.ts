@@ -19,6 +19,7 @@ describe.runIf(process.platform === 'linux')('the sweep of the disk', () => {
   it.each([
     [/^table first EIO write write N\.log #2$/, ['stopped']],
     [/^table first ENOSPC start write identity\.new #1$/, ['ran on']],
+    [/^table first NO_PROGRESS start write N\.log\.new #1$/, ['stopped']],
     [/^sqlite first EIO write write app\.db-wal sqlite-/, ['stopped']],
     [/^table again power-cut end$/, []],
     [/^sqlite first power-cut write /, []],

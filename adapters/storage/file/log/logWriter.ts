@@ -8,7 +8,7 @@ import { alignDown } from '../../../disk/alignedBuffer.ts'
 import { SegmentCompactor } from './segmentCompactor.ts'
 import { Shortage } from '../../../disk/shortage.ts'
 import type { FailuresFile } from '../failures.ts'
-import type { FileSystem } from '../../../disk/fileSystem.ts'
+import { promisify, type FileSystem } from '../../../disk/fileSystem.ts'
 import { isFull } from '../../../../lib/protocol/errors/lackOf.ts'
 import { writeIdentity } from '../identity.ts'
 import { lookForLog, type Look } from '../../missingLog.ts'
@@ -214,7 +214,8 @@ export class LogWriter {
     return all
   }
 
-  #write(saves: readonly Save[]): void {
+  /** With `onResult`, the caller handles an error of the append. */
+  #write(saves: readonly Save[], onResult?: (error: Error | null) => void): void {
     const { term, vote } = saves.at(-1)!
     const isNewBallot = term !== this.#savedBallot?.term || vote !== this.#savedBallot.vote
     const ballot =
@@ -223,7 +224,8 @@ export class LogWriter {
     const blocks = this.#buffer.blocks(length)
     const begun = performance.now()
     const onAppended = (error: Error | null): void => {
-      if (error !== null) return this.#retryIfFull(saves, error)
+      onResult?.(error)
+      if (error !== null) return onResult ? undefined : this.#retryIfFull(saves, error)
       this.#sequence++
       this.#end += length
       this.#savedBallot = { term, vote }
@@ -254,10 +256,10 @@ export class LogWriter {
   /** Btrfs and similar file systems need space even to overwrite. Only this error can be retried. */
   #retryIfFull(saves: readonly Save[], error: Error): void {
     if (!isFull(error)) return this.#onWriteFailed(error)
-    this.#copySegment().then(
-      () => this.#write(saves),
-      (reason: unknown) => this.#onWriteFailed(reason),
-    )
+    // A disk that compresses has room for the zeros of each new copy, so only this wait keeps the two from spinning.
+    const again = () =>
+      this.#copySegment().then(() => promisify((done) => this.#write(saves, done)))
+    this.#space.wait(again).catch((reason: unknown) => this.#onWriteFailed(reason))
   }
 
   /** Replaces the segment by a copy of its durable part: what a failed write left there is unknown. */
