@@ -62,7 +62,7 @@ function flatCopy(value: object, getters: Getters): object {
 const ORDINARY = { writable: true, configurable: true }
 
 function withoutNames(value: object): object {
-  if (Array.isArray(value)) return Array.prototype.slice.call(value)
+  if (Array.isArray(value)) return Array.prototype.slice.call(value) as unknown[]
   if (isPlainObject(value)) return Object.create(prototypeOf(value)) as object
   if (isInstance(value, Map)) return new Map(value)
   return isInstance(value, Set) ? new Set(value) : copyState(value)
@@ -107,7 +107,7 @@ function isSame(copy: object, value: object): boolean {
 }
 
 function contentOf(value: object): ArrayLike<unknown> {
-  if (Array.isArray(value)) return value
+  if (Array.isArray(value)) return value as unknown[]
   // A buffer that the caller has transferred is empty, and allows no view.
   if ('byteLength' in value && value.byteLength === 0) return []
   if (ArrayBuffer.isView(value))

@@ -230,7 +230,10 @@ describe('live queries', () => {
     sites
       .client()
       .liveQuery(POSTS as never)
-      .subscribe({ next: (it) => seen.push(it), error: (error: Error) => seen.push(error.message) })
+      .subscribe({
+        next: (it) => seen.push(it),
+        error: (error: unknown) => seen.push(String(error)),
+      })
     await eventually(() => seen.length === 1)
     user = next
     await node.apply(POST as never)

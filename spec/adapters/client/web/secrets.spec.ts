@@ -128,8 +128,9 @@ interface Request {
 
 function textOf(value: unknown): string {
   if (value instanceof Uint8Array) return Buffer.from(value).toString()
-  const isLeaf = typeof value !== 'object' || value === null || value instanceof Error
-  return isLeaf ? String(value) : Object.values(value).map(textOf).join()
+  if (value instanceof Error) return value.message
+  if (typeof value === 'object' && value !== null) return Object.values(value).map(textOf).join()
+  return typeof value === 'string' ? value : ''
 }
 
 /** The pages of both users, and all that they have received. */
