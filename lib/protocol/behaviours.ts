@@ -8,7 +8,7 @@ export const ALL_BEHAVIOURS: unique symbol = /* @__PURE__ */ Symbol.for('rxraft.
 /**
  * What a node does in production, and leaves out under a `scheduler` of its own, because released marble tests must keep
  * their columns. Each row names the setting that switches it on. The option `shortcuts: true` sets the first two. Marble
- * tests of 0.6 have drawn those, so later rows need the third.
+ * tests of 0.6 have drawn those, so later rows need the third, unless a test of production must show them.
  */
 const BEHAVIOURS = {
   /** The leader tells idle followers of a commit at once, and they need not reply. */
@@ -19,6 +19,8 @@ const BEHAVIOURS = {
   selfConfirmedReads: 'shortcuts',
   /** The servers of a new cluster learn each other's levels before entry 1. */
   levelsBeforeBootstrap: 'shortcuts',
+  /** A former leader that lives says so in the log, for each consumer that is behind. */
+  survivalMarks: 'shortcuts',
 
   /** Entry 1 of a reducer has the cluster's level, so that no seal has to follow. */
   levelInFirstEntry: 'isInRealTime',

@@ -9,6 +9,7 @@ import {
   tap,
   type Observable,
 } from 'rxjs'
+import { uses } from '../../lib/protocol/behaviours.ts'
 import { ConfigError } from '../../lib/protocol/errors.ts'
 import type { State } from '../../lib/protocol/state.ts'
 import type { Term } from '../../lib/protocol/types.ts'
@@ -24,7 +25,8 @@ import { isReadable, whileRunning, type Source } from './source.ts'
 
 /** Creates `node.consume`. */
 export function createConsume<C>(source: Source<C>) {
-  reportSurvival(source).subscribe({ error: noop })
+  if (uses(source.settings.protocol, 'survivalMarks'))
+    reportSurvival(source).subscribe({ error: noop })
   const subscribed = new Set<string>()
   const run = (
     given: Omit<Consumer<C>, 'subscribedAt' | 'inContext' | 'isWatched'>,
