@@ -32,6 +32,8 @@ export interface StatusBody {
   readonly snapshotIndex: number
   readonly members: readonly MemberInfo[]
   readonly version?: string
+  /** Servers up to 0.7 and witnesses do not send it. */
+  readonly level?: number
   /** The highest version of the machine in the code of each server. */
   readonly versions?: Readonly<Record<string, number>>
   /** Bytes where the log is. `null` if the server does not know them. */

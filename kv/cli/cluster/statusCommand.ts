@@ -74,7 +74,10 @@ async function viewAt(
   if (servers.length === 0) return {}
   const view = await currentView({ ...flags, servers }, claimsOf(all)).catch(() => undefined)
   if (view === undefined) return {}
-  const { health, level } = view
+  const { health } = view
+  // The view is up to a second old, and must not advise a seal that has just been set.
+  const newest = Math.max(...all.map(({ status }) => status?.level ?? -1))
+  const level = newest > (view.level?.level ?? -1) ? { level: newest, seal: undefined } : view.level
   // The sentence says since when, which servers of version 0.1.0 do not know.
   const knowsPast = all.every(({ status }) => status === undefined || status.version !== undefined)
   if (!knowsPast) return { level, health: { ...health, detail: [] } }

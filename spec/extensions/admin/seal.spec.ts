@@ -29,7 +29,7 @@ function servers() {
     const adapters = { storage: storages.get(id)!, transport: net.join(id) }
     const node = release.engine.raft({ id, machine, ...adapters, ...options, ...production })
     nodes.set(id, connected(node as AnyNode))
-    if (own === undefined && id !== 'c') release.parts.serveCoordination(node as AnyNode)
+    if (own === undefined && id !== 'c') release.parts.serveCoordination(node)
     return node as AnyNode
   }
 }
@@ -86,8 +86,9 @@ it('rxraft status shows the seal that a cluster of 0.6 lacks, and rxraft seal br
     ) as string,
   })
   expect(await cli(follower, 'seal --to 6')).toEqual({ code: 0, text: containing('6 already') })
-  await says(follower, 'status', 'has level 6.')
-  expect((await cli(follower, 'status')).text).not.toContain('seal')
+  const { text } = await cli(follower, 'status')
+  expect(text).toContain('has level 6.')
+  expect(text).not.toContain('seal')
   expect(JSON.parse((await cli(follower, 'seal --json')).text)).toMatchObject({
     level: LATEST_LEVEL,
     before: 6,

@@ -1,7 +1,7 @@
 import { firstValueFrom } from 'rxjs'
 import { combine, ConfigError, defineMachine, UpgradeBlocked } from 'rxraft'
 import { describe, expect, it } from 'vitest'
-import { Servers, sum, type Options } from '../../docs/remedies/servers.ts'
+import { Servers, sum } from '../../docs/remedies/servers.ts'
 
 const add = (total: number) => [total + 1, total] as const
 const next = { ...sum, version: 1, upgrade: (total: number) => total }
@@ -17,7 +17,7 @@ const DEPLOYS: Record<string, readonly [before: object, after: object]> = {
 
 /** `a` leads, `b` and `c` follow, and `d` is a learner. */
 async function cluster(machine: object, options: object = {}): Promise<Servers> {
-  const s = new Servers('abc', () => ({ machine, ...options }) as Options)
+  const s = new Servers('abc', () => ({ machine, ...options }))
   s.start('abcd')
   await s.change({ learners: ['d'] })
   await s.until(() => [...'abcd'].every((id) => s.status(id).isReady))
