@@ -7,6 +7,7 @@ import * as NEW from '../../extensions/admin/release.ts'
 import { loadRelease } from '../../extensions/admin/support.ts'
 import { record } from '../../extensions/coordination/world.ts'
 import { stateWith } from '../../operators/support.ts'
+import { RELEASE } from '../../support/releaseTier.ts'
 
 const OLD = await loadRelease('0.6')
 const { engine, parts } = NEW
@@ -84,7 +85,7 @@ it('a seal is due only while the cluster has a schedule, also after a snapshot a
   await s.until(() => !isDue())
 })
 
-it('a learner learns the release of another learner', async () => {
+it('a learner learns the release of another learner', RELEASE, async () => {
   const { s, old, deploy } = await clusterOf06()
   await s.done(old.queue('q').setSchedule('s', { every: 1e6 }, null))
   await deploy('abc')
