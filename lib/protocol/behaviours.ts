@@ -73,6 +73,8 @@ const BEHAVIOURS = {
   versionsBeforeRefusal: 'hasAllBehaviours',
   /** The status has the level, and the seal that is due. A marble test may compare a whole status. */
   levelInStatus: 'hasAllBehaviours',
+  /** A consumer begins to search for a deadly commit after the first death, so that the search costs fewer round trips. */
+  narrowingSearch: 'hasAllBehaviours',
 } as const satisfies Record<string, keyof Switches>
 
 /** The only reader of these settings, so that the record above is complete. ESLint checks that. */

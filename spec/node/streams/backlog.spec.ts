@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { raft } from '../../../node/main.ts'
 import { RELEASE, releaseUnless } from '../../support/releaseTier.ts'
 import { Mailroom, raftOf, type Setup } from './mailroom.ts'
 import { collect, upTo } from './support.ts'
@@ -117,6 +118,19 @@ describe('the backlog of a consumer', () => {
     room.crash()
     expect([room.drain(), room.sent.size]).toEqual([9, 320])
   })
+
+  it.each([1, 2])(
+    'keeps the round trips of 0.7 in a marble test, after %i crashes',
+    async (count) => {
+      const roundTripsOf = async (create: typeof raft) => {
+        const room = new Mailroom({ releases: { a: create, b: create, c: create } })
+        room.write(100)
+        await times(count, crash)(room)
+        return [room.drain(), room.sent.size]
+      }
+      expect(await roundTripsOf(raft)).toEqual(await roundTripsOf(await raftOf('0.7')))
+    },
+  )
 
   it('drains at the speed of a slow receiver during a rolling deploy', RELEASE, async () => {
     const room = new Mailroom()
