@@ -43,6 +43,7 @@ const CLIENT_VALUES = [
   ...['./lib/protocol/requests/sessions.ts', './lib/codec.ts'],
   ...['./lib/codec/decode.ts', './lib/codec/heap.ts', './lib/codec/memory.ts'],
   ...['./lib/protocol/support/sequenceMap.ts', './lib/protocol/requests/sessionWindow.ts'],
+  './lib/protocol/requests/floors.ts',
   ...['./lib/support/attempt.ts', './lib/support/linkDelay.ts', './lib/support/relayed.ts'],
   ...['./lib/support/deadlines.ts', './lib/support/monotonic.ts', './lib/support/onlyReads.ts'],
   ...['./lib/support/printable.ts', './lib/support/proxies.ts', './lib/support/clientMemory.ts'],

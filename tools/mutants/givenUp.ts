@@ -1,7 +1,6 @@
 import type { Mutant } from './mutant.ts'
 
 const web = (name: string) => ({ spec: `spec/adapters/client/web/${name}.spec.ts` })
-const SIMULATED = web('callers')
 
 const connect = (name: string): string => `adapters/client/connect/${name}.ts`
 
@@ -14,7 +13,7 @@ export const givenUp: readonly Mutant[] = [
     file: connect('session'),
     find: 'if (isGivenUp && this.isOrdered)',
     replace: 'if (isGivenUp && !this.isOrdered)',
-    setting: SIMULATED,
+    setting: web('givenUp'),
   },
   {
     name: 'given-up-nobody-waits-for-floor',
@@ -59,6 +58,6 @@ export const givenUp: readonly Mutant[] = [
     file: 'adapters/client/serve/reply.ts',
     find: 'attempt?.unknownOutcome ?? error',
     replace: 'error',
-    setting: SIMULATED,
+    setting: web('doubt'),
   },
 ]

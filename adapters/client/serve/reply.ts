@@ -1,4 +1,4 @@
-import { codeOf, type Outcome } from '../../../lib/protocol/errors/raftError.ts'
+import { isRaftError, type Outcome } from '../../../lib/protocol/errors.ts'
 import { ATTEMPT, type Attempt } from '../../../lib/support/attempt.ts'
 import type { Index, Term } from '../../../lib/protocol/types.ts'
 import type { SubmitObserver } from '../../../lib/types/node.ts'
@@ -89,7 +89,9 @@ export class ProposalCallback<R> implements SubmitObserver<R> {
  * new one. If this server's earlier attempt may have taken effect, the client must get the error of that attempt.
  */
 const withDoubt = (error: unknown, attempt: Attempt | undefined): unknown =>
-  codeOf(error) === 'session-expired' ? (attempt?.unknownOutcome ?? error) : error
+  isRaftError(error) && error.code === 'session-expired'
+    ? (attempt?.unknownOutcome ?? error)
+    : error
 
 /** A result of coordination has the events of topics that the client may not watch. Only servers need them. */
 function withoutTopics<R>(result: R): R {

@@ -69,8 +69,8 @@ class Simulation {
     const { clock } = this.site
     const subscription = call.proposal$.subscribe({
       next: () => (call.end = 'applied'),
-      error: (error: RaftError) => {
-        call.end = error
+      error: (error: unknown) => {
+        call.end = error as RaftError
         if (this.random() > 0.2) return
         clock.after(this.#below(8_000), () => {
           delete call.end

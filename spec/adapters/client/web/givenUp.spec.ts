@@ -92,8 +92,9 @@ it('an earlier command that is still awaited is applied, and leaves no gap for o
 it('the order holds if a check refuses the first later command', async () => {
   const command = (it: unknown) => (it as { number: number }).number !== 3
   const { site, client, deliver } = await stalledClient(path, { allow: { command } })
-  const calls = [2, 3, 4].map((it) => client.apply(append(it), it === 2 ? { timeout: 100 } : {}))
-  await site.settle(Promise.allSettled(calls))
+  await site.settle(client.apply(append(2), { timeout: 100 }).catch(nothing))
+  await site.until(() => site.dials.length > 1)
+  await site.settle(Promise.allSettled([3, 4].map((it) => client.apply(append(it)))))
   await deliver()
   expect(appended(site)).toEqual([1, 4])
 })
@@ -126,13 +127,13 @@ describe('a retry after a later command', () => {
     const site = await VirtualSite.open(path)
     const client = site.client({ timeout: 60_000 })
     await site.settle(client.apply(append(1)))
-    const proposal = client.propose(append(2), { timeout: 1_000 })
-    const first = firstValueFrom(proposal).catch(({ code }: { code: string }) => code)
+    const proposal$ = client.propose(append(2), { timeout: 1_000 })
+    const first = firstValueFrom(proposal$).catch(({ code }: { code: string }) => code)
     await site.until(() => appended(site).includes(2))
     for (const dial of site.dials) dial.isDead = true
     expect([await site.settle(first), appended(site)]).toEqual(['timeout', [1, 2]])
     await site.settle(client.apply(append(3)))
-    expect(await site.settle(firstValueFrom(proposal))).toMatchObject({ result: 2 })
+    expect(await site.settle(firstValueFrom(proposal$))).toMatchObject({ result: 2 })
     expect(appended(site)).toEqual([1, 2, 3])
   })
 })
