@@ -123,7 +123,7 @@ function busy(dice: Dice, setup: Setup) {
 }
 
 function subscriptions(dice: Dice, setup: Setup): Call[] {
-  const { pick, chance, some } = dice
+  const { chance, some } = dice
   const place = placeOf(dice, setup)
   const streams = some(3, () => ({ ...placeOf(dice, setup), ...stream(dice) }))
   if (chance(0.04)) return [{ ...place, ...views(dice, setup, 1), count: 1_000 }, ...streams]
