@@ -10,8 +10,11 @@ import { keysOf, marksOf, readJournal, type Keys } from './journal.ts'
 import { Life } from './life.ts'
 import type { Outcome } from './outcome.ts'
 
-/** Writers that pause, or end, stay far below this while the fault lasts. */
-const MAX_STALLED_WRITES = 100
+/** A writer that ends stays below this. A loop exceeds it even on a busy machine. */
+const MAX_STALLED_WRITES = 5
+
+/** SQLite waits as for a full disk, and each line of these two files replaces the last. */
+const MAY_REPEAT = / sqlite-|\/(bookmark|log-end)$/
 
 const earlierOf = ({ machine, chapter }: OfChapter, { root }: Place): string =>
   recordingOf(root, { machine, chapter: (CHAPTERS[chapter] as Chapter).after ?? 'none' })
@@ -115,7 +118,9 @@ export function failCall(cell: CallCell, place: Place): Promise<Outcome> {
     if (cell.step === 'stop') await experiment.closeFiles()
     disk.end()
     if (disk.failedCalls().length === 0) return void (experiment.missed = 'the call did not come')
-    const { length } = disk.failedCalls()
+    const { length } = disk
+      .failedCalls()
+      .filter(({ site }) => site === cell.site && !MAY_REPEAT.test(site))
     if (cell.fault === 'NO_PROGRESS' && length > MAX_STALLED_WRITES)
       experiment.violate('spins', `${length} writes without progress`)
     experiment.notes.add(broken ? 'stopped' : 'ran on')

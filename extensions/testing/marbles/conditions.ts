@@ -17,15 +17,9 @@ export interface Conditions {
   readonly faults: readonly Fault[]
 }
 
-interface Lists {
-  readonly partitions$: NonNullable<Partition>
-  readonly cuts$: readonly Cut[]
-  readonly storage: readonly NodeId[]
-}
-
-/** Each marble of these inputs replaces the one before it. */
-const latest = <N extends keyof Lists>({ faults }: Conditions, name: N): Lists[N] =>
-  (faults.filter((it) => it.name === name).at(-1)?.value ?? []) as Lists[N]
+/** Each marble of the network or the disks replaces the one before it. */
+const latest = ({ faults }: Conditions, name: Fault['name']): unknown =>
+  faults.filter((it) => it.name === name).at(-1)?.value ?? []
 
 /** Whether a marble asks for what already holds. */
 export function isIdle({ name, value }: Fault, conditions: Conditions): boolean {
@@ -38,11 +32,14 @@ export function isIdle({ name, value }: Fault, conditions: Conditions): boolean 
 /** Whether a running server has yet to miss its leader, to step down, or to find a leader. */
 export function isUnsettled(conditions: Conditions): boolean {
   const { ids, running } = conditions
+  const groups = latest(conditions, 'partitions$') as NonNullable<Partition>
+  const cuts = latest(conditions, 'cuts$') as readonly Cut[]
+  const slow = latest(conditions, 'storage') as readonly NodeId[]
   const passes = (from: NodeId, to: NodeId): boolean =>
     running.has(from) &&
-    !latest(conditions, 'partitions$').some((it) => it.includes(from) !== it.includes(to)) &&
-    !latest(conditions, 'cuts$').some((it) => it[0] === from && it[1] === to)
-  const quick = ids.filter((id) => !latest(conditions, 'storage').includes(id))
+    !groups.some((it) => it.includes(from) !== it.includes(to)) &&
+    !cuts.some((it) => it[0] === from && it[1] === to)
+  const quick = ids.filter((id) => !slow.includes(id))
   const hasMajority = (id: NodeId, among: readonly NodeId[]): boolean =>
     among.includes(id) &&
     among.filter((peer) => passes(id, peer) && passes(peer, id)).length > ids.length / 2

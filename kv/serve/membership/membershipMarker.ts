@@ -45,7 +45,9 @@ export function writeMembershipMarker(node: AnyNode, directory: string): Observa
   return node.status$.pipe(
     filter(isMember),
     take(1),
-    switchMap(() => write$.pipe(catchError((error: Error) => concat(of(lineOf(error)), again$)))),
+    switchMap(() =>
+      write$.pipe(catchError((error: unknown) => concat(of(lineOf(error as Error)), again$))),
+    ),
   )
 }
 

@@ -21,17 +21,17 @@ type Claim = (servers: Servers, diagram: string, helpers: RunHelpers) => void
 
 const threeServers = (create: typeof cluster, options: object = {}) => create(3, options)
 
-const leaderOfC$ = (servers: Servers) => servers.leader$('c').pipe(filter(Boolean))
+const leaderOfC = (servers: Servers) => servers.leader$('c').pipe(filter(Boolean))
 
 /** Each takes a diagram of the leader. */
 const EXPECTATIONS = Object.entries<Claim>({
   'expectLeader of all': (servers, diagram) => expectLeader(servers).toBe(diagram),
   'expectLeader of one': (servers, diagram) => expectLeader(servers, 'c').toBe(diagram),
-  expectStream: (servers, diagram) => expectStream(leaderOfC$(servers)).toBe(diagram),
+  expectStream: (servers, diagram) => expectStream(leaderOfC(servers)).toBe(diagram),
   'expectStream without an end': (servers, diagram) =>
-    expectStream(leaderOfC$(servers).pipe(concatWith(NEVER))).toBe(diagram),
+    expectStream(leaderOfC(servers).pipe(concatWith(NEVER))).toBe(diagram),
   expectObservable: (servers, diagram, { expectObservable }) =>
-    expectObservable(leaderOfC$(servers).pipe(concatWith(NEVER))).toBe(diagram),
+    expectObservable(leaderOfC(servers).pipe(concatWith(NEVER))).toBe(diagram),
 })
 
 /** Marbles that ask for what already holds. */
@@ -118,7 +118,7 @@ describe.each(Object.entries({ cluster, productionCluster }))('%s', (_, create) 
 
   it.each(IDLE)('%s after the end does not move the end', (_, draw) => {
     const check: Claim = (servers) =>
-      expectStream(leaderOfC$(servers).pipe(last())).toBe('60ms a 50ms -')
+      expectStream(leaderOfC(servers).pipe(last())).toBe('60ms a 50ms -')
     run((helpers) => draw(helpers, '70ms'), check)()
   })
 
@@ -183,22 +183,22 @@ describe.each(Object.entries({ cluster, productionCluster }))('%s', (_, create) 
   describe('with an end in the middle of an election', () => {
     const cutOff = () => ({ partitions$: network('20ms (a|bc)') })
     const early = (check: Claim) => run(cutOff, check, '24ms |')
-    const job$ = (servers: Servers): Observable<string> =>
+    const jobOf = (servers: Servers): Observable<string> =>
       servers.node('a').role$.pipe(whileLeader(() => interval(3).pipe(map(() => 'a'))))
     const WORK = '13ms a--a--a--a'
     const quiet: Claim = (servers) => expectStream(servers.failures$).toBe('1s -')
 
     it.each<[string, Claim]>([
-      ['dashes that align', (servers) => expectStream(job$(servers)).toBe(`${WORK}--------`)],
-      ['a drawn end', (servers) => expectStream(job$(servers)).toBe(`${WORK}-|`)],
-      ['a last value', (servers) => expectStream(job$(servers).pipe(last())).toBe('24ms a 1s -')],
-      ['a stream that goes on', () => expectStream(timer(50).pipe(map(String))).toBe('50ms 0')],
+      ['dashes that align', (servers) => expectStream(jobOf(servers)).toBe(`${WORK}--------`)],
+      ['a drawn end', (servers) => expectStream(jobOf(servers)).toBe(`${WORK}-|`)],
+      ['a last value', (servers) => expectStream(jobOf(servers).pipe(last())).toBe('24ms a 1s -')],
+      ['a stream that goes on', () => expectStream(timer(50)).toBe('50ms x', { x: 0 })],
       ['a stream that has ended', () => expectStream(EMPTY).toBe('1s -')],
       ['a quiet year', (servers) => expectStream(servers.failures$).toBe('525600m -')],
       [
         'a short expectObservable',
         (servers, _, { expectObservable }) =>
-          expectObservable(job$(servers).pipe(concatWith(NEVER))).toBe(WORK),
+          expectObservable(jobOf(servers).pipe(concatWith(NEVER))).toBe(WORK),
       ],
       [
         'drawn subscriptions',
@@ -217,14 +217,14 @@ describe.each(Object.entries({ cluster, productionCluster }))('%s', (_, create) 
     })
 
     it('a diagram that is wrong before the end is printed up to the end', () => {
-      const guess: Claim = (servers) => expectStream(job$(servers)).toBe('1s -')
+      const guess: Claim = (servers) => expectStream(jobOf(servers)).toBe('1s -')
       expect(early(guess)).toThrow("but was   '-------------a--a--a--a'")
     })
 
     it('a false diagram fails beside a short one, and shows what would happen', () => {
       const test = early((servers) => {
-        expectStream(job$(servers)).toBe(WORK)
-        expectStream(leaderOfC$(servers)).toBe(A_STAYS)
+        expectStream(jobOf(servers)).toBe(WORK)
+        expectStream(leaderOfC(servers)).toBe(A_STAYS)
       })
       expect(test).toThrow(/ends at 24 ms.* until 113 ms[^]*but was +'-+a-+b'/)
     })
