@@ -152,11 +152,11 @@ describe('a result that waits', () => {
     const { servers, node } = start('a', { proposeTimeout: 5 })
     const commands$ = concat(
       of(1),
-      throwError(() => 'broken'),
+      throwError(() => new Error('broken')),
     )
     const seen = collect(commands$.pipe(propose(node)))
     servers.pass(50)
-    expect(seen).toEqual([1, 'broken'])
+    expect(seen).toEqual([1, new Error('broken')])
   })
 
   it('keeps the operator from reading more values', () => {
