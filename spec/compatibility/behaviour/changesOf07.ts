@@ -12,6 +12,13 @@ const isOfStream = ({ step }: Line): boolean =>
 const isOperator = (step?: Step): boolean =>
   step !== undefined && 'via' in step && step.via === 'operator'
 
+const restartAfterStop = ({ steps }: Program) =>
+  steps.find(
+    (step, i) =>
+      step.do === 'restart' &&
+      steps.slice(0, i).some((it) => it.do === 'operate' && it.via === 'stop' && it.on === step.on),
+  )
+
 const byStep = ({ step, item }: Line, { steps }: Program): number =>
   1_000 * steps.indexOf(step!) + (typeof item === 'number' ? item : item.charCodeAt(0))
 
@@ -62,6 +69,11 @@ export const OTHER_CHANGES: readonly Change[] = [
     excuse: is.comparedUntil(
       (old) => old.find(({ event, step }) => event === 'fails' && isOperator(step))?.frame,
     ),
+  },
+  {
+    name: '`restart$` starts a server whose node has been stopped',
+    concerns: (program) => restartAfterStop(program) !== undefined,
+    excuse: is.comparedUntil((_, program) => restartAfterStop(program)?.at),
   },
   {
     name: 'a marble test that fails runs on to its end',

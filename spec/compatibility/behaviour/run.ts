@@ -92,7 +92,7 @@ function test(
   const recorder = new Recorder(() => scheduler.now())
   try {
     scheduler.run(({ hot }) => {
-      if (program.claim!.flaw === 'unused crash$') hot(`${program.end - 40}ms a`)
+      if (program.claim!.flaw === 'unused crash$') void hot(`${program.end - 40}ms a`)
       const servers = prepare(library, program, scheduler, recorder, {
         ...{ proposeTimeout: 40, queryTimeout: 40 },
         ...faultsOf(library, program, scheduler, hot),
