@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { createHash, randomUUID } from 'node:crypto'
-import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs'
+import { cpSync, existsSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -84,7 +84,7 @@ function hashOf(entry: string): string {
 
 /** All specs share one directory for each release, and the first one fills it. */
 export function sourcesOf(release: Release): string {
-  const sources = join(tmpdir(), `rxraft-release-${COMMITS[release]}`)
+  const sources = join(tmpdir(), `rxraft-sources-${COMMITS[release]}`)
   if (existsSync(sources)) return sources
   const directory = mkdtempSync(`${sources}-`)
   try {
@@ -110,4 +110,6 @@ function checkOut(release: Release, directory: string): void {
   const archive = 'source.tar'
   git('archive', '--format=tar', `--output=${join(directory, archive)}`, commit)
   execFileSync('tar', ['-xf', archive], { cwd: directory })
+  // From 0.7 on, a bundle loads `ws` from beside itself. A link would break when this checkout is deleted.
+  cpSync(join(root, 'node_modules/ws'), join(directory, 'node_modules/ws'), { recursive: true })
 }
