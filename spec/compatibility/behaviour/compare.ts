@@ -94,7 +94,7 @@ function simplerThan(step: Step): Step[] {
 const without = <T extends object>(value: T, name: string): T =>
   Object.fromEntries(Object.entries(value).filter(([key]) => key !== name)) as T
 
-export function report({ steps, ...setup }: Program, { before, old, next }: Difference): string {
+function report({ steps, ...setup }: Program, { before, old, next }: Difference): string {
   function show(line: Line | undefined): string {
     if (line === undefined) return 'nothing more'
     const { frame, step, item, event, value } = line
