@@ -29,7 +29,7 @@ import { RawCaller } from './rawCaller.ts'
 
 it('a follower says that it forwards, opens a session and applies a command once', async () => {
   const caller = await RawCaller.to((await (await TestCluster.open()).follower()).address)
-  expect((await caller.responseTo(GREETING)).value).toMatchObject({ index: 0b11 })
+  expect((await caller.responseTo(GREETING)).value).toMatchObject({ index: 0b111 })
   const session = await caller.open(1)
   const responses = await Promise.all([1, 1].map((by) => caller.ask('propose', by, { session })))
   expect(responses.map(({ value }) => value)).toEqual(['counted to 1', 'counted to 1'])
@@ -39,7 +39,7 @@ it('with forward: false, a follower refuses before any check, even if its node f
   const options = { forward: false, allow: { command: () => false } }
   const servers = await TestCluster.open('abc', options, { forward: true })
   const caller = await RawCaller.to((await servers.follower()).address)
-  expect((await caller.responseTo(GREETING)).value).toMatchObject({ index: 0b10 })
+  expect((await caller.responseTo(GREETING)).value).toMatchObject({ index: 0b110 })
   expect((await caller.ask('sessionFor', 1)).type).toBe('not-leader')
   const session = { index: 1, term: 1 }
   expect((await caller.ask('propose', 1, { session })).type).toBe('not-leader')
@@ -226,7 +226,7 @@ it('a server that becomes a witness greets again, and its requests go on at anot
   await eventually(() => early.raw.isClosed)
   const calls = Promise.all([client.apply(1), firstValueFrom(client.commits(1))])
   const caller = await RawCaller.to(witness.address)
-  expect((await caller.responseTo(GREETING)).value).toMatchObject({ index: 0b10 })
+  expect((await caller.responseTo(GREETING)).value).toMatchObject({ index: 0b110 })
   expect((await caller.ask('sessionFor', 1)).type).toBe('not-leader')
   expect((await caller.ask('watch', '')).type).toBe('no-state')
   wire.port = Number(b.address.split(':')[1])
