@@ -36,20 +36,21 @@ export const CORRECTIONS: Partial<Record<Release, readonly Change[]>> = {
       name: 'a leader that lives says so in the log, so that no consumer crawls after it',
       concerns: ({ cluster, steps }) =>
         cluster === 'productionCluster' && steps.some((step) => step.do === 'consume'),
-      excuse: is.comparedUntil(firstStepDown),
+      excuse: is.comparedUntil(laterStepDown),
     },
   ],
 }
 
-/** The first frame in which a leader ends its term, or begins to stop, without a crash. */
-function firstStepDown(old: Trace, { steps }: Program): number {
+/** The first frame in which a later leader than the first ends its term, or begins to stop, without a crash. */
+function laterStepDown(old: Trace, { steps }: Program): number {
   const changes = old.filter(({ item }) => item === 'leaders$')
   const frames = changes.slice(1).flatMap(({ frame, value }, i) => {
     const former = [...String(changes[i]!.value)].find((id) => !String(value).includes(id))
+    const isFirstLeader = changes.slice(0, i + 1).filter((it) => it.value !== '').length <= 1
     const own = steps.filter((step) => 'on' in step && step.on === former && step.at <= frame)
     if (own.some((step) => step.do === 'crash' && step.at === frame)) return []
     const stop = own.find((step) => step.do === 'operate' && step.via === 'stop')
-    return former === undefined ? [] : [stop?.at ?? frame]
+    return former === undefined || isFirstLeader ? [] : [stop?.at ?? frame]
   })
   return Math.min(...frames)
 }

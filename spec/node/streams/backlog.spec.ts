@@ -132,6 +132,20 @@ describe('the backlog of a consumer', () => {
     },
   )
 
+  it('moves no index of a marble test after one transfer, and does not crawl after more', async () => {
+    const roomOf = (create: typeof raft) => {
+      const room = new Mailroom({ releases: { a: create, b: create, c: create }, shortcuts: true })
+      room.write(100)
+      room.transfer()
+      return room
+    }
+    const [room, old] = [roomOf(raft), roomOf(await raftOf('0.7'))]
+    const lastIndexOf = ({ node }: Mailroom) => collect(node.status$, (it) => it.lastIndex)[0]
+    expect(lastIndexOf(room)).toBe(lastIndexOf(old))
+    await times(3, transfer)(room)
+    expect([room.drain(), room.sent.size]).toEqual([0, 100])
+  })
+
   it('drains at the speed of a slow receiver during a rolling deploy', RELEASE, async () => {
     const room = new Mailroom()
     room.write(1_500)

@@ -15,6 +15,7 @@ const SAVE_MS = 20
 export interface Setup {
   readonly ids?: readonly string[]
   readonly isDurable?: boolean
+  readonly shortcuts?: true
   /** The servers that run an earlier release. */
   readonly releases?: Readonly<Record<string, typeof raft>>
 }
@@ -53,6 +54,7 @@ export class Mailroom {
     const { clock } = this.servers
     return {
       members,
+      ...(this.setup.shortcuts && { shortcuts: true }),
       machine: (this.setup.isDurable ? new SimulatedDatabase().machine() : store) as never,
       storage: pipe(delay(SAVE_MS, clock), storage) as typeof storage,
       random: () => 'abcde'.indexOf(id) / 5,
