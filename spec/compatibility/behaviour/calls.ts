@@ -1,17 +1,8 @@
-import type { Observable, SchedulerLike, Subscription } from 'rxjs'
-import type { ClusterWith } from 'rxraft/testing'
-import { commandOf, type Library, type machineOf, type Node } from './machine.ts'
-import type { Call, Consume, Operate, Program, Read, Step, Stream, Write } from './program.ts'
-import type { Recorder } from './recorder.ts'
+import type { Observable, Subscription } from 'rxjs'
+import type { Context } from './context.ts'
+import { commandOf, type Node } from './machine.ts'
+import type { Call, Consume, Operate, Read, Step, Stream, Write } from './program.ts'
 import type { OpenViews } from './views.ts'
-
-export interface Context extends Omit<ReturnType<typeof machineOf>, 'machine'> {
-  readonly library: Library
-  readonly program: Program
-  readonly servers: ClusterWith<Node>
-  readonly scheduler: SchedulerLike
-  readonly recorder: Recorder
-}
 
 type Of<T> = Step & Call & T
 

@@ -1,5 +1,5 @@
 import type { Observable, Subscription } from 'rxjs'
-import type { Context } from './calls.ts'
+import type { Context } from './context.ts'
 import type { Answer, Node } from './machine.ts'
 import { KEYS, type Call, type Step, type Views } from './program.ts'
 
