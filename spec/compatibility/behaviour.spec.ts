@@ -15,6 +15,21 @@ const [IN_SAMPLE, IN_RELEASE] = [25, 400]
 
 const seedsFrom = (first: number, length: number) => Array.from({ length }, (_, i) => first + i)
 
+const ON_A = { on: 'a', part: 'shop' } as const
+
+/** Few seeds keep a consumer's commits waiting through two transfers. */
+const DEPLOY: Program = {
+  ...{ time: 'promises', cluster: 'productionCluster', size: 3, machine: 'reducer', end: 3_000 },
+  options: { forward: true },
+  steps: [
+    { at: 0, ...ON_A, do: 'consume', after: 0, results: false, failsFor: 2_000, takes: 0 },
+    { at: 700, ...ON_A, do: 'write', via: 'apply', commands: [0, 1, 2] },
+    { at: 900, ...ON_A, do: 'operate', via: 'transfer' },
+    { at: 1_200, ...ON_A, on: 'b', do: 'operate', via: 'transfer' },
+    { at: 1_500, ...ON_A, do: 'write', via: 'propose', commands: [0] },
+  ],
+}
+
 const libraryOf = async (release: Release) =>
   (await import(pathToFileURL(await released(LIBRARY, release)).href)) as Library
 
@@ -44,7 +59,7 @@ describe(`this tree and ${LAST_RELEASE}`, async () => {
     })
 
   it.for(corrections)('still differ by the correction: $name', RELEASE, async (correction) => {
-    const programs = seedsFrom(1, IN_RELEASE).map(generate)
+    const programs = [DEPLOY, ...seedsFrom(1, IN_RELEASE).map(generate)]
     expect(await findNeedOf(correction, corrections, releases, programs)).toBeDefined()
   })
 })
