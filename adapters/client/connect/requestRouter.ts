@@ -43,8 +43,8 @@ const NO_SESSION: SessionState = { phase: 'none' }
 /** The time between a refusal and the next attempt. */
 interface Backoff {
   readonly refused: PendingRequest[]
-  /** A command was refused, so later ones wait until it is sent again. */
-  holdsCommands: boolean
+  /** The ordinal of the first refused command, also of one that is not sent again. Later commands wait. */
+  firstCommand?: number
   readonly cancel: () => void
 }
 
@@ -86,9 +86,7 @@ export class RequestRouter implements PoolOwner, RequestOwner {
     request.ordinal = this.#ordinal++
     const { route } = this.pool
     // The order of queries does not matter.
-    const overtakes =
-      request instanceof PendingQuery &&
-      (this.#backoff?.holdsCommands === true || this.#isAwaiting())
+    const overtakes = request instanceof PendingQuery && (this.#holdsCommands || this.#isAwaiting())
     if (overtakes && route !== undefined && this.#canSend(route)) this.#send(request, route)
     else this.#queue.push(request)
     if (route === undefined) this.pool.demand()
@@ -183,7 +181,7 @@ export class RequestRouter implements PoolOwner, RequestOwner {
   #pump(): void {
     const { route } = this.pool
     if (route === undefined) return
-    while (this.#backoff?.holdsCommands !== true && this.#canSend(route)) {
+    while (!this.#holdsCommands && this.#canSend(route)) {
       const request = this.#queue.first
       if (request === undefined || this.#mustWait(request)) return
       this.#queue.shift()
@@ -192,6 +190,10 @@ export class RequestRouter implements PoolOwner, RequestOwner {
         this.#sendInSession(request, route)
       else this.#send(request, route)
     }
+  }
+
+  get #holdsCommands(): boolean {
+    return this.#backoff?.firstCommand !== undefined
   }
 
   #mustWait(request: PendingRequest): boolean {
@@ -280,27 +282,26 @@ export class RequestRouter implements PoolOwner, RequestOwner {
   #backOff(request: PendingRequest): void {
     const backoff = (this.#backoff ??= {
       refused: [],
-      holdsCommands: false,
       cancel: this.schedule(() => this.#endBackoff()),
     })
-    backoff.holdsCommands ||= request instanceof PendingProposal && this.options.ordered
+    if (request instanceof PendingProposal && this.options.ordered)
+      backoff.firstCommand = Math.min(backoff.firstCommand ?? Infinity, request.ordinal)
     if (!request.hasObservers) return request.abandon()
     request.phase = 'queued'
     backoff.refused.push(request)
   }
 
   #endBackoff(): void {
-    const { refused = [], holdsCommands = false, cancel } = this.#backoff ?? {}
+    const { refused = [], firstCommand, cancel } = this.#backoff ?? {}
     this.#backoff = undefined
     cancel?.()
-    if (holdsCommands) this.#recallAfter(refused)
+    if (firstCommand !== undefined) this.#recallAfter(firstCommand)
     this.#queue.restore(refused)
     this.#pump()
   }
 
   /** Servers refuse all commands behind a refused one. Take them back, so that they follow it again. */
-  #recallAfter(refused: readonly PendingRequest[]): void {
-    const first = refused.reduce((min, { ordinal }) => Math.min(min, ordinal), Infinity)
+  #recallAfter(first: number): void {
     const isLater = (handler: RequestHandler): boolean =>
       handler instanceof PendingProposal && handler.ordinal > first
     this.#restore(this.pool.route?.recall(isLater) ?? [])

@@ -19,7 +19,7 @@ interface Call {
   end?: 'applied' | 'unsubscribed' | RaftError
 }
 
-/** Clients that give up and retry calls, while links stall, dead connections deliver late, and sessions expire. */
+/** Clients that give up and retry calls, while servers refuse, links stall, dead connections deliver late, and sessions expire. */
 class Simulation {
   readonly calls: Call[] = []
   readonly #clients
@@ -99,7 +99,11 @@ for (const [i, seed] of SEEDS.entries()) {
   const [name, path] = Object.entries(PATHS)[seed % 3]!
   const title = `commands are applied once, in order and as their callers are told, through ${name}, seed ${seed}`
   it(title, releaseUnless(i < 6), async () => {
-    const site = await VirtualSite.open(path, {}, seed, { maxSessions: MAX_SESSIONS })
+    // With every second seed, refusals cross later commands on their way.
+    const isCrowded = seed % 2 === 1
+    const options = isCrowded ? { maxRequests: 2 } : {}
+    const site = await VirtualSite.open(path, options, seed, { maxSessions: MAX_SESSIONS })
+    if (isCrowded) site.speed = { ...site.speed, roundTrip: 200 }
     const random = seeded(seed)
     const simulation = new Simulation(site, random)
     for (let step = 0; step < 200; step++) {

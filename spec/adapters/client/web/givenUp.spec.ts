@@ -11,6 +11,7 @@ import {
 import { describe, expect, it } from 'vitest'
 import { releaseUnless } from '../../../support/releaseTier.ts'
 import { append, appended } from './appends.ts'
+import { SLOW } from './virtualLink.ts'
 import { PATHS, VirtualSite, type Path } from './virtualSite.ts'
 
 type Client = ReturnType<VirtualSite['client']>
@@ -109,6 +110,20 @@ it('a command whose second attempt is refused is not applied after a later one',
   await site.settle(client.apply(append(3)))
   await deliver()
   expect(appended(site)).toEqual([1, 3])
+})
+
+it('later commands keep their order if a server refuses one that was given up', async () => {
+  const site = await VirtualSite.open(path, { maxRequests: 1 })
+  site.speed = SLOW
+  const client = site.client({ timeout: 60_000 })
+  await site.settle(client.apply(append(1)))
+  const calls = [client.apply(append(2)), client.apply(append(3), { timeout: 100 }).catch(nothing)]
+  for (const number of [4, 5]) {
+    await site.pass(0.6 * SLOW.roundTrip)
+    calls.push(client.apply(append(number)))
+  }
+  await site.settle(Promise.all(calls))
+  expect(appended(site)).toEqual([1, 2, 4, 5])
 })
 
 describe('a retry after a later command', () => {
