@@ -7,11 +7,11 @@ import { knownVersions } from '../calls/views.ts'
 import type { CallContext } from '../comparison/calls.ts'
 import { askMembers } from './askMembers.ts'
 
-export const invalidVersion = (version: number, own: number, more = ''): ConfigError =>
+export const invalidVersion = (version: number, own: number): ConfigError =>
   new ConfigError(
     'version',
     version,
-    `a whole number from 0 to ${own}, the version of this server's machine${more}`,
+    `a whole number from 0 to ${own}, the version of this server's machine`,
   )
 
 /**
@@ -38,7 +38,11 @@ export function refuseUnknownVersion(
       const lacking = all.filter(({ code }) => code === undefined || code.version < version)
       if (lacking.length === all.length && all.every(({ code }) => code)) {
         const newest = Math.max(own, ...Object.values(known))
-        throw invalidVersion(version, own, `. No member has a version above ${newest}`)
+        throw new ConfigError(
+          'version',
+          version,
+          `a whole number from 0 to ${newest}. No member has a version above ${newest}`,
+        )
       }
       const blocking = lacking.map(({ id }) => id).filter((id) => hasVote(members, id))
       throw new UpgradeBlocked(version, [...new Set([...blocking, config.id])].sort(), {

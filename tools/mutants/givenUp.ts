@@ -34,6 +34,16 @@ export const givenUp: readonly Mutant[] = [
     setting: web('givenUp'),
   },
   {
+    name: 'given-up-refusal-forgotten',
+    known: [],
+    defect: 'A new command passes one that was refused behind a command that nobody waits for.',
+    file: connect('requestRouter'),
+    find: 'Math.min(backoff.firstCommand ?? Infinity, request.ordinal)',
+    replace:
+      'Math.min(backoff.firstCommand ?? Infinity, request.hasObservers ? request.ordinal : Infinity)',
+    setting: web('givenUp'),
+  },
+  {
     name: 'given-up-floor-drops-results',
     known: [],
     defect: 'A retry after a later command gets no result.',

@@ -33,7 +33,7 @@ export function strayHot(test: MarbleTest, atEnd: Conditions, end: Millis): Erro
     const [at = Infinity, value] = marbles.find(([, it]) => hasItems(it)) ?? []
     const input = at < end ? inputFor(marbles) : undefined
     if (input === undefined) continue
-    const expected = `given to the cluster as ${input}. If it is no fault, remove it, or draw values that name no server`
+    const expected = `given to the cluster as ${input}. If it is no fault, remove it, draw values that name no server, or assert with expectSubscriptions that nobody subscribes`
     const name = `the hot() that emits ${JSON.stringify(value)} at ${at} ms`
     return new ConfigError(name, 'unused', expected)
   }
