@@ -6,7 +6,7 @@ import { findIgnored } from './arguments.ts'
 import { AwaitWatch } from './awaitWatch.ts'
 import type { Copy } from './copies.ts'
 import { Endings, type Ending } from './endings.ts'
-import { allowsOldState, type Hold } from './hold.ts'
+import type { Hold } from './hold.ts'
 import type { Row, Rows, RowsOf } from './row.ts'
 import type { Handler, SelfWaits } from './selfWaits.ts'
 import { pipeUnwatched } from './unwatched.ts'
@@ -78,7 +78,11 @@ export class Boundary {
   }
 
   /** For the operators, which wait for calls of the node. */
-  get timing(): Pick<Host, 'scheduler' | 'timeouts' | 'hold'> {
+  get timing(): {
+    readonly scheduler: SchedulerLike
+    readonly timeouts?: Host['timeouts']
+    readonly hold?: Hold
+  } {
     return this.host
   }
 
@@ -235,8 +239,7 @@ export class Boundary {
         if (row.isDirect) return (result) => this.#endings.throttled(result as Promise<unknown>)
         const copy = copier()
         return (result, options) => {
-          const waits = options === undefined || !allowsOldState(options)
-          const promise = this.#endings.promise(result as Promise<unknown>, true, copy, waits)
+          const promise = this.#endings.promise(result as Promise<unknown>, true, copy, { options })
           return (row.waitsForHandlers && this.host.selfWaits?.watch(name, promise)) || promise
         }
       }

@@ -1,17 +1,10 @@
-import {
-  mergeMap,
-  Observable,
-  timer,
-  type Observer,
-  type SchedulerLike,
-  type Subscriber,
-} from 'rxjs'
+import { mergeMap, Observable, timer, type SchedulerLike, type Subscriber } from 'rxjs'
 import { Stopped } from '../protocol/errors.ts'
 import { codeOf } from '../protocol/errors/raftError.ts'
 import type { Millis } from '../protocol/types.ts'
 import type { Copy } from './copies.ts'
 import { Delivery } from './delivery.ts'
-import { isResult, type Hold } from './hold.ts'
+import type { Hold } from './hold.ts'
 import { Throttle } from './throttle.ts'
 import { afterTurn, yieldThen } from './yieldThen.ts'
 
@@ -69,20 +62,16 @@ export class Endings {
     })
   }
 
-  /** With `waits`, the result passes the hold. */
-  promise<T>(promise: Promise<T>, isCall: boolean, copy?: Copy, waits = false): Promise<T> {
-    const hold = waits ? this.hold : undefined
-    const after = <V>(get: () => V) =>
-      new Promise<void>((go) => hold!.pass(go, undefined)).then(get)
-    const fail = isCall ? this.#failCall : this.#failStream
-    const settled = promise.then(
-      (value) => {
-        const own = copy === undefined ? value : (copy(value) as T)
-        return hold?.isOn ? after(() => own) : own
-      },
-      (error: unknown) => (hold?.isOn && isResult(error) ? after(() => fail(error)) : fail(error)),
-    )
-    return this.throttled(settled)
+  /** With `call`, the result passes the hold. */
+  promise<T>(
+    promise: Promise<T>,
+    isCall: boolean,
+    copy?: Copy,
+    call?: { options: unknown },
+  ): Promise<T> {
+    const [own, fail] = [copy as (value: T) => T, isCall ? this.#failCall : this.#failStream]
+    const held = call && this.hold?.promise(promise, own, fail, call.options)
+    return this.throttled(held ?? promise.then(own, fail))
   }
 
   /** Takes a promise whose errors have passed `rejection`. */
@@ -186,22 +175,7 @@ export class Endings {
     new Observable<T>((own) => {
       subscriber.add(own)
       return source$.subscribe(own)
-    }).subscribe(isCall && this.hold ? held(observer, this.hold, () => isEarly) : observer)
+    }).subscribe(isCall && this.hold ? this.hold.observer(observer, () => isEarly) : observer)
     isEarly = false
-  }
-}
-
-/** Makes the later values of a call pass the hold. Its end never overtakes them. */
-function held<T>(observer: Observer<T>, hold: Hold, isEarly: () => boolean): Observer<T> {
-  let waiting = 0
-  const pass = <V>(notify: (value: V) => void, value: V, mayWait: boolean): void => {
-    if (!mayWait || isEarly() || !hold.isOn) return notify(value)
-    waiting++
-    hold.pass(() => (waiting--, notify(value)), undefined)
-  }
-  return {
-    next: (value) => pass(observer.next, value, true),
-    error: (error: unknown) => pass(observer.error, error, waiting > 0 || isResult(error)),
-    complete: () => pass(observer.complete, undefined, waiting > 0),
   }
 }

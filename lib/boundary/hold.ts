@@ -1,7 +1,9 @@
-import type { CommandFailed } from '../protocol/errors.ts'
-import { codeOf } from '../protocol/errors/raftError.ts'
+import type { Observer } from 'rxjs'
 
-/** Keeps the results of a node's calls from the application until its selectors have emitted their state. */
+/**
+ * Keeps the results of a node's calls from the application until its selectors have emitted their state. A client has
+ * none, so a page loads none of its code.
+ */
 export interface Hold {
   /** Whether a result of this moment has to wait. */
   readonly isOn: boolean
@@ -9,14 +11,13 @@ export interface Hold {
   pass<T>(deliver: (value: T) => void, value: T): void
   /** Calls `submit`, so that a result which comes later passes this hold. */
   submit(submit: (...values: unknown[]) => unknown, values: readonly unknown[]): unknown
-}
-
-/** Whether an error is the result of a command in the log. Others, such as a refusal or a timeout, must not be late. */
-export const isResult = (error: unknown): boolean =>
-  codeOf(error) === 'command-failed' && (error as CommandFailed).index > 0
-
-/** Whether the options of a read allow an old state, so that no caller can count on the selectors. */
-export function allowsOldState(options: unknown): boolean {
-  const { consistency } = Object(options) as { consistency?: unknown }
-  return consistency === 'stale' || 'within' in Object(consistency)
+  /** `promise.then(copy, fail)`, whose result passes this hold unless the options of the call allow an old state. */
+  promise<T>(
+    promise: Promise<T>,
+    copy: ((value: T) => T) | undefined,
+    fail: (error: unknown) => T | Promise<T>,
+    options: unknown,
+  ): Promise<T>
+  /** Makes the later values of a call pass this hold. Its end never overtakes them. */
+  observer<T>(observer: Observer<T>, isEarly: () => boolean): Observer<T>
 }

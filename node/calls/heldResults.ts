@@ -1,5 +1,7 @@
-import type { Observable, SchedulerLike } from 'rxjs'
-import { isResult, type Hold } from '../../lib/boundary/hold.ts'
+import type { Observable, Observer, SchedulerLike } from 'rxjs'
+import type { Hold } from '../../lib/boundary/hold.ts'
+import type { CommandFailed } from '../../lib/protocol/errors.ts'
+import { codeOf } from '../../lib/protocol/errors/raftError.ts'
 import { Fifo } from '../../lib/protocol/support/fifo.ts'
 import type { Index, Term } from '../../lib/protocol/types.ts'
 import type { InContext } from '../../lib/support/asyncContext.ts'
@@ -8,6 +10,16 @@ import { PASSAGE, type Retrying } from '../../lib/support/commandRules.ts'
 import { callSafely } from '../../lib/support/report.ts'
 import { TurnEnd } from '../../lib/support/turnEnd.ts'
 import type { SubmitObserver } from '../../lib/types/node.ts'
+
+/** Whether an error is the result of a command in the log. Others, such as a refusal or a timeout, must not be late. */
+export const isResult = (error: unknown): boolean =>
+  codeOf(error) === 'command-failed' && (error as CommandFailed).index > 0
+
+/** Whether the options of a read allow an old state, so that no caller can count on the selectors. */
+function allowsOldState(options: unknown): boolean {
+  const { consistency } = Object(options) as { consistency?: unknown }
+  return consistency === 'stale' || 'within' in Object(consistency)
+}
 
 /** The queue that runs the selectors of a node. */
 interface Selectors {
@@ -75,6 +87,41 @@ export class HeldResults implements Hold {
     submit(command, observer, options)
     observer.hold = this
     return undefined
+  }
+
+  promise<T>(
+    promise: Promise<T>,
+    copy: ((value: T) => T) | undefined,
+    fail: (error: unknown) => T | Promise<T>,
+    options: unknown,
+  ): Promise<T> {
+    if (options !== undefined && allowsOldState(options)) return promise.then(copy, fail)
+    return promise.then(
+      (value) => {
+        const own = copy === undefined ? value : copy(value)
+        return this.isOn ? this.#passed().then(() => own) : own
+      },
+      (error: unknown) =>
+        this.isOn && isResult(error) ? this.#passed().then(() => fail(error)) : fail(error),
+    )
+  }
+
+  observer<T>(observer: Observer<T>, isEarly: () => boolean): Observer<T> {
+    let waiting = 0
+    const pass = <V>(notify: (value: V) => void, value: V, mayWait: boolean): void => {
+      if (!mayWait || isEarly() || !this.isOn) return notify(value)
+      waiting++
+      this.pass(() => (waiting--, notify(value)), undefined)
+    }
+    return {
+      next: (value) => pass(observer.next, value, true),
+      error: (error: unknown) => pass(observer.error, error, waiting > 0 || isResult(error)),
+      complete: () => pass(observer.complete, undefined, waiting > 0),
+    }
+  }
+
+  #passed(): Promise<void> {
+    return new Promise((resolve) => this.pass(resolve, undefined))
   }
 
   #closeRound(): void {
