@@ -30,8 +30,12 @@ const LEVELS = {
   fifthCoordinationRules: 6,
 } as const
 
+// A bundler can drop a pure call, but not a spread, and a page needs no levels.
+const highestOf = (levels: Readonly<Record<string, number>>): number =>
+  Math.max(...Object.values(levels))
+
 /** The highest level of this release. */
-export const LATEST_LEVEL: number = /* @__PURE__ */ Math.max(...Object.values(LEVELS))
+export const LATEST_LEVEL: number = /* @__PURE__ */ highestOf(LEVELS)
 
 export const isLevel = (level: number): boolean =>
   Number.isInteger(level) && level >= 1 && level <= LATEST_LEVEL

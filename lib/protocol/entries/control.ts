@@ -18,11 +18,14 @@ const KINDS = {
 type ControlKind = (typeof KINDS)[keyof typeof KINDS]
 type Payload = Pick<Batch, 'kind' | 'bytes'>
 
-const [encoder, decoder] = [new TextEncoder(), new TextDecoder()]
-const PREFIXES = Object.entries(KINDS).map(([field, control]) => ({
-  prefix: encoder.encode(`{"${field}":`),
-  control,
-}))
+const encoder = /* @__PURE__ */ new TextEncoder()
+const decoder = /* @__PURE__ */ new TextDecoder()
+const prefixesOf = (kinds: typeof KINDS) =>
+  Object.entries(kinds).map(([field, control]) => ({
+    prefix: encoder.encode(`{"${field}":`),
+    control,
+  }))
+const PREFIXES = /* @__PURE__ */ prefixesOf(KINDS)
 
 /** The kind of a control entry. Decodes nothing, because every second batch can be a stamp. */
 export function controlIn({ kind, bytes }: Payload): ControlKind | undefined {
