@@ -98,7 +98,7 @@ class Simulation {
 for (const [i, seed] of SEEDS.entries()) {
   const [name, path] = Object.entries(PATHS)[seed % 3]!
   const title = `commands are applied once, in order and as their callers are told, through ${name}, seed ${seed}`
-  it(title, releaseUnless(i < 6), async () => {
+  it(title, releaseUnless(i < 4), async () => {
     // With every second seed, refusals cross later commands on their way.
     const isCrowded = seed % 2 === 1
     const options = isCrowded ? { maxRequests: 2 } : {}
