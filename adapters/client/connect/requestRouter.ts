@@ -186,7 +186,7 @@ export class RequestRouter implements PoolOwner, RequestOwner {
       if (request === undefined || this.#mustWait(request)) return
       this.#queue.shift()
       if (!request.hasObservers) request.abandon()
-      else if (request instanceof PendingProposal && request.session === undefined)
+      else if (request instanceof PendingProposal && request.needsSequence())
         this.#sendInSession(request, route)
       else this.#send(request, route)
     }

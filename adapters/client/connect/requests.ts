@@ -122,6 +122,12 @@ export class PendingProposal<R> implements PendingRequest {
     return this.#floor !== undefined
   }
 
+  /** A command gives up a number in an expired session, or later commands in the next session would pass it. */
+  needsSequence(): boolean {
+    if (this.session?.hasExpired === true && !this.#isInDoubt) this.#release()
+    return this.session === undefined
+  }
+
   /** Gives the command its sequence number. Returns false if the session has none left. */
   assignSequence(session: ClientSession): boolean {
     const sequence = session.allocate(this)

@@ -10,6 +10,9 @@ const MAX_SESSIONS = 6
 const FIRST_SEED = Number(process.env['SEED'] ?? 1)
 const SEEDS = Array.from({ length: 150 }, (_, i) => FIRST_SEED + i)
 
+/** With this seed, a session expires while a refused command has a number in it. */
+const REFUSED_AT_EXPIRY = 37
+
 interface Call {
   readonly number: number
   readonly caller: number
@@ -98,7 +101,7 @@ class Simulation {
 for (const [i, seed] of SEEDS.entries()) {
   const [name, path] = Object.entries(PATHS)[seed % 3]!
   const title = `commands are applied once, in order and as their callers are told, through ${name}, seed ${seed}`
-  it(title, releaseUnless(i < 4), async () => {
+  it(title, releaseUnless(i < 3 || seed === REFUSED_AT_EXPIRY), async () => {
     // With every second seed, refusals cross later commands on their way.
     const isCrowded = seed % 2 === 1
     const options = isCrowded ? { maxRequests: 2 } : {}
