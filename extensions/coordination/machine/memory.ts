@@ -1,4 +1,5 @@
 import type { Machine, Service } from 'rxraft'
+import { MEMORY_USES } from 'rxraft/internal'
 import sortedBtree from 'sorted-btree'
 import type {
   Command,
@@ -11,6 +12,7 @@ import type {
 import { applyCommand } from './apply.ts'
 import { sizeOfSchedule } from './heap.ts'
 import { sizeOf } from './jobs.ts'
+import { memoryUses } from './memoryUses.ts'
 import { answerQuery } from './query.ts'
 import { inDatabase } from './sqlite.ts'
 import {
@@ -50,6 +52,10 @@ const hasPrefix = (key: Key, prefix: Key): boolean => prefix.every((part, i) => 
 class MemoryTable implements Table<unknown> {
   #tree = EMPTY_TREE
   #isShared = true
+
+  get size(): number {
+    return this.#tree.size
+  }
 
   fork(): MemoryTable {
     const fork = new MemoryTable()
@@ -146,6 +152,12 @@ export class CoordinationState {
     )
   }
 }
+
+// Outside the class, whose type is public.
+Object.defineProperty(CoordinationState.prototype, MEMORY_USES, {
+  value: ({ tables }: CoordinationState) =>
+    memoryUses(tables, (name) => (tables[name] as MemoryTable).size),
+})
 
 type Piece = readonly [table: TableName, rows: readonly (readonly [Key, unknown])[]]
 

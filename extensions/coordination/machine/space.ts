@@ -9,9 +9,9 @@ import type { QueueRow, Tables } from './tables.ts'
 import { countersOf, queueOf } from './transaction.ts'
 
 /** Roughly the memory of a row with its keys, without the data of users. */
-const ROW_BYTES = 500
+export const ROW_BYTES = 500
 /** The first jobs of a state stand for the size of all. */
-const SAMPLE = 16
+export const SAMPLE = 16
 const MAX_USES = 10
 /** Rows without a counter are counted up to this number. */
 const MAX_ROWS = 100_000
@@ -24,8 +24,15 @@ const longestQueues = ({ queues }: Tables, length: (queue: QueueRow) => number):
     .sort((a, b) => length(b) - length(a))
     .slice(0, MAX_QUEUES)
 
-const rowsOf = ({ waiting, blocked, delayed, running, done, failed, schedules = 0 }: QueueRow) =>
-  waiting + blocked + delayed + running + done + failed + schedules
+export const rowsOf = ({
+  waiting,
+  blocked,
+  delayed,
+  running,
+  done,
+  failed,
+  schedules = 0,
+}: QueueRow) => waiting + blocked + delayed + running + done + failed + schedules
 
 /** Locks and running jobs end with their processes, and done jobs with the retention, so they do not count. */
 export function grows(tables: Tables, command: Command): boolean {
@@ -72,7 +79,7 @@ function useOfSchedules(tables: Tables, { name, schedules: count = 0 }: QueueRow
   return { kind, queue: name, count, bytes: Math.round((bytes / (rows.length || 1)) * count) }
 }
 
-const usesOfQueue = (tables: Tables, queue: QueueRow): SpaceUse[] =>
+export const usesOfQueue = (tables: Tables, queue: QueueRow): SpaceUse[] =>
   (['waiting', 'delayed', 'running', 'done', 'failed'] as const)
     .map((state) => useOfState(tables, queue, state))
     .concat(useOfSchedules(tables, queue))
