@@ -69,7 +69,8 @@ export interface Facts {
   readonly full: Shortage | null
   /** Bytes that are used where the log is, and how many there may be. */
   readonly disk: Usage
-  readonly memory: Usage
+  /** With `isHigh`, the server warns of its memory. `used` cannot tell that, because it includes garbage. */
+  readonly memory: Usage & { readonly isHigh?: true }
   /** Bytes of the log and the snapshots. */
   readonly stored: number
   /** Directory of the log. */
@@ -91,8 +92,9 @@ export interface Facts {
 /** A consumer that is paused or behind. */
 export type BlockedConsumer = Exclude<ConsumerStatus, { readonly state: 'running' }>
 
-/** What a server has run out of: its disk, or what one of two options allows. */
-export type Shortage = 'disk' | '--max-disk' | '--max-memory'
+/** What a server has run out of: its disk, the memory of its host, or what an option allows. Older pages show it as a word. */
+export type Shortage =
+  'disk' | 'memory' | '--max-disk' | '--max-memory' | '--max-old-space-size' | 'full$'
 
 export interface Usage {
   readonly used: number

@@ -68,6 +68,13 @@ export interface Health {
   /** How many more servers may fail before writes stop. */
   readonly spareServers: number
   readonly quorum: QuorumView
+  /** In an outage: only new data is refused, so an operator's acts still work. */
+  readonly isOnlyFull?: true
+}
+
+export interface MeterView extends CellView {
+  /** Between 0 and 1. */
+  readonly share: number
 }
 
 /** The voters as marbles: those in the capsule must agree, and those outside may fail. */
@@ -99,8 +106,9 @@ export interface ServerView {
   readonly behind: CellView
   /** Median time of a disk write, such as `1.9 ms`. */
   readonly diskWrite: CellView
-  /** `share` is between 0 and 1. `undefined` if the server does not answer. */
-  readonly diskUsed: (CellView & { readonly share: number }) | undefined
+  /** `undefined` if the server does not report it. */
+  readonly diskUsed: MeterView | undefined
+  readonly memoryUsed: MeterView | undefined
   /** The snapshot that a new server copies. */
   readonly joining: { readonly share: number; readonly text: string } | undefined
   /** Details of the opened row, such as `['Last answer', '12 ms ago']`. */

@@ -66,7 +66,7 @@ export const headlines: readonly string[] = ['health', 'outages', 'clusters']
     ...found(source, /(?:headline|cause)(?::| =) (.*)/g),
   ])
   .flatMap((code) => found(code, /['`](.*?)['`]/g))
-  .filter((headline) => !headline.endsWith('Writes are refused.'))
+  .filter((headline) => !headline.endsWith(' refused.'))
 
 /** Every key that the source or the manual knows. */
 export function allKeys(): Key[] {

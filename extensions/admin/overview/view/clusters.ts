@@ -36,11 +36,12 @@ export function comparingClusters(health: Health, claims: readonly Claim[]): Hea
     return `${shortIdentity(identity)} (${[...new Set(ids)].sort().join(', ')})`
   })
   const isOutage = health.level === 'outage'
+  const refused = health.isOnlyFull ? 'New data is' : 'Writes are'
   const headline = `${capitalize(formatWord(identities.length))} clusters answer.`
   return {
     ...health,
     level: isOutage ? 'outage' : 'warning',
-    headline: isOutage ? `${headline} Writes are refused.` : headline,
+    headline: isOutage ? `${headline} ${refused} refused.` : headline,
     detail: [
       { strong: `${formatList(clusters)} share no data.` },
       ' Keep one. Back up and stop the other servers, and let them join with empty directories.',

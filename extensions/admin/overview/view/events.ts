@@ -2,6 +2,7 @@ import type { NodeId } from 'rxraft'
 import type { ServerEvent, Time } from '../report.ts'
 import type { ElectionView, EventView, LeaderChangeView, Sentence } from '../view.ts'
 import { formatList, formatTaken, possessive, shortId } from './format.ts'
+import { limitName } from './outages.ts'
 import { hasSlowDisk } from './health.ts'
 import { isNear, memberEventsOf, TOGETHER } from './memberEvents.ts'
 import type { MemberState, Situation } from './members.ts'
@@ -113,7 +114,7 @@ function aboutItself(
           strong:
             event.full === 'disk'
               ? `${possessive(id)} disk is full`
-              : `${id} has reached ${event.full}`,
+              : `${id} has reached ${limitName(event.full)}`,
         },
       ]
     case 'notice':

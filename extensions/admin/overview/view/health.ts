@@ -30,6 +30,10 @@ export function healthOf(situation: Situation, outage: Outage | undefined): Heal
     quorum: quorumOf(situation, caption),
   })
 
+  if (outage?.isOnlyFull) {
+    const { cause, detail, caption, isOnlyFull } = outage
+    return { ...state('outage', `${cause}. New data is refused.`, detail, caption), isOnlyFull }
+  }
   if (outage !== undefined) {
     return state('outage', `${outage.cause}. Writes are refused.`, outage.detail, outage.caption)
   }
@@ -175,6 +179,7 @@ function attention(situation: Situation): Sentence {
         : [{ strong: `${id} has been down` }, ` for ${formatDuration(now - lostAt)}.`],
     ),
     ...others.map(lagging),
+    ...shortOfMemory(situation),
     ...(others.length === 0 ? [leading(situation)] : []),
     ...(down.length === 0
       ? []
@@ -183,6 +188,13 @@ function attention(situation: Situation): Sentence {
     ...(situation.waiting ? [waitingFor(situation)] : []),
   ]
   return parts.flatMap((part, i) => (i === 0 ? part : [' ', ...part]))
+}
+
+function shortOfMemory({ members }: Situation): Sentence[] {
+  const short = ids(members.filter((it) => it.isReporting && it.history.facts.memory?.isHigh))
+  if (short.length === 0) return []
+  const strong = `${formatList(short)} ${short.length === 1 ? 'is' : 'are'} short of memory.`
+  return [[{ strong }, ' The log says what takes it.']]
 }
 
 const ADD_THIRD = 'Add a third server, and any one may fail.'

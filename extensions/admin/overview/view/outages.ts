@@ -1,3 +1,4 @@
+import type { Shortage } from '../report.ts'
 import type { RemediesView, Sentence } from '../view.ts'
 import { capitalize, formatList, formatSentence, formatWord, possessive } from './format.ts'
 import { processesOf, type MemberState, type Situation } from './members.ts'
@@ -8,6 +9,8 @@ export interface Outage {
   readonly detail: Sentence
   readonly caption: string
   readonly remedies: RemediesView
+  /** Commands that add no data still commit. */
+  readonly isOnlyFull?: true
 }
 
 /** Milliseconds without a leader after which something is wrong. */
@@ -172,29 +175,40 @@ function noLeader({ voters, source, now, leaderlessSince = now }: Situation): Ou
   }
 }
 
-/** The leader refuses puts while any server is at a limit. */
+/** The store refuses puts while any server is at a limit, and an application new data while a voter is. */
 function limitReached(situation: Situation): Outage | undefined {
-  const { members } = situation
-  const option = members.find(({ full }) => full !== undefined && full !== 'disk')?.full
-  if (option === undefined) return undefined
+  const { members, source } = situation
+  const isStore = !source.facts.host
+  const counted = members.filter(({ role }) => isStore || role === 'voter' || role === 'leaving')
+  const limit = counted.find(({ full }) => full !== undefined && full !== 'disk')?.full
+  if (limit === undefined) return undefined
   const full = processesOf(
-    members.filter((member) => member.full === option),
+    counted.filter((member) => member.full === limit),
     situation,
   )
   const names = formatList(full)
+  const data = isStore ? 'keys' : 'data'
   return {
     cause: 'Limit reached',
+    isOnlyFull: true,
     detail: [
-      { strong: `${names} ${full.length === 1 ? 'has' : 'have'} reached ${option}.` },
-      ' Delete keys, or raise the limit. Reads still work.',
+      { strong: `${names} ${full.length === 1 ? 'has' : 'have'} reached ${limitName(limit)}.` },
+      ` Delete ${data}, or raise the limit. Reads, deletes and workers still work.`,
     ],
     caption: `${formatWord(full.length)} ${full.length === 1 ? 'needs' : 'need'} room`,
     remedies: {
       detail: 'One of these is enough.',
       steps: [
-        { text: 'Delete keys. Writes then go on by themselves.' },
-        { text: `Start ${names} again with a higher ${option}, one server at a time.` },
+        { text: `Delete ${data}, or let workers finish their jobs. The refusals then end.` },
+        { text: `Start ${names} again with ${moreOf(limit)}, one server at a time.` },
       ],
     },
   }
 }
+
+/** Such as `--max-disk`, or `the limit of memory`. */
+export const limitName = (limit: Shortage): string =>
+  limit.startsWith('--') ? limit : `the limit of ${limit}`
+
+const moreOf = (limit: Shortage): string =>
+  limit.startsWith('--') ? `a higher ${limit}` : limit === 'memory' ? 'more memory' : 'more space'

@@ -1,5 +1,5 @@
-import type { CellView, ServerView } from '../view.ts'
-import type { Usage } from '../report.ts'
+import type { CellView, MeterView, ServerView } from '../view.ts'
+import type { Shortage, Usage } from '../report.ts'
 import {
   formatBytes,
   formatCount,
@@ -29,6 +29,7 @@ export function serverViewOf(member: MemberState, situation: Situation): ServerV
     behind: behindCell(member, situation),
     diskWrite: diskWriteCell(member),
     diskUsed: diskCell(member),
+    memoryUsed: memoryCell(member),
     joining: copying && joiningOf(copying.bytes, copying.of),
     facts: factsOf(member, situation),
     http,
@@ -86,18 +87,35 @@ function behindCell(member: MemberState, { leader, voters, now }: Situation): Ce
 
 function diskWriteCell(member: MemberState): CellView {
   const { diskWrite } = member.history.facts
-  if (member.full) return fine('refused')
+  if (member.full === 'disk') return fine('refused')
   if (!member.isReporting || diskWrite === undefined) return BLANK
   return { text: formatMillis(diskWrite), level: hasSlowDisk(member) ? 'warning' : 'fine' }
 }
 
-function diskCell({ history, full, isReporting }: MemberState): ServerView['diskUsed'] {
+const FULL: MeterView = { text: 'full', level: 'outage', share: 1 }
+
+function diskCell({ history, full, isReporting }: MemberState): MeterView | undefined {
   const { disk } = history.facts
-  if (full === 'disk' || full === '--max-disk') return { text: 'full', level: 'outage', share: 1 }
-  if (!isReporting || disk === undefined || disk.limit === 0) return undefined
-  const share = Math.min(1, disk.used / disk.limit)
-  const level = share >= NEARLY_FULL ? 'warning' : 'fine'
-  return { text: `${Math.round(100 * share)} %`, level, share }
+  if (full === 'disk' || full === '--max-disk') return FULL
+  return isReporting && disk ? meterOf(disk, disk.used >= NEARLY_FULL * disk.limit) : undefined
+}
+
+const OF_MEMORY: readonly (Shortage | undefined)[] = [
+  'memory',
+  '--max-memory',
+  '--max-old-space-size',
+]
+
+function memoryCell({ history, full, isReporting }: MemberState): MeterView | undefined {
+  const { memory } = history.facts
+  if (OF_MEMORY.includes(full)) return FULL
+  return isReporting && memory ? meterOf(memory, memory.isHigh === true) : undefined
+}
+
+function meterOf({ used, limit }: Usage, isHigh: boolean): MeterView | undefined {
+  if (limit === 0) return undefined
+  const share = Math.min(1, used / limit)
+  return { text: `${Math.round(100 * share)} %`, level: isHigh ? 'warning' : 'fine', share }
 }
 
 function joiningOf(used: number, limit: number): ServerView['joining'] {

@@ -16,7 +16,7 @@ export const votersOf = ({ health: { quorum } }: ClusterView): readonly MarbleVi
 
 /** Members change only while entries can be committed. */
 export const canCommit = ({ leader, health }: ClusterView): boolean =>
-  leader !== undefined && health.level !== 'outage'
+  leader !== undefined && (health.level !== 'outage' || health.isOnlyFull === true)
 
 export const without = (view: ClusterView, id: string): Afterwards =>
   withVoters(votersOf(view).filter((voter) => voter.id !== id))

@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { useRef, useState } from 'preact/hooks'
 import { ServerLane, type ServerLaneProps } from './ServerLane.tsx'
+import type { MeterView } from '../../overview/view.ts'
 import { shortId } from '../../overview/view/format.ts'
 
 /** A server with its line and its figures. Opens in place, with facts and acts. */
@@ -8,7 +9,7 @@ export function ServerRow({
   acts,
   ...props
 }: ServerLaneProps & { readonly acts: ComponentChildren }) {
-  const { id, label, behind, diskWrite, diskUsed, facts, joining } = props.server
+  const { id, label, behind, diskWrite, diskUsed, memoryUsed, facts, joining } = props.server
   const [isOpen, setOpen] = useState(false)
   const button = useRef<HTMLButtonElement>(null)
   const toggle = (): void => {
@@ -34,14 +35,8 @@ export function ServerRow({
         <div role="cell" class={`disk ${diskWrite.level}`}>
           {diskWrite.text}
         </div>
-        <div role="cell" class={`disk ${diskUsed?.level ?? ''}`}>
-          {diskUsed && (
-            <span class="meter">
-              <i style={{ width: `${100 * diskUsed.share}%` }} />
-            </span>
-          )}
-          {diskUsed?.text}
-        </div>
+        <Meter of={diskUsed} />
+        <Meter of={memoryUsed} />
         <div role="cell" class="opener">
           <button ref={button} aria-label={`Details of ${id}`} aria-expanded={isOpen}>
             <svg width="28" height="28" aria-hidden="true">
@@ -52,7 +47,7 @@ export function ServerRow({
       </div>
       {isOpen && (
         <div role="row">
-          <div role="cell" class="server-facts" aria-colspan={5}>
+          <div role="cell" class="server-facts" aria-colspan={6}>
             <dl>
               {facts.map(([name, value]) => (
                 <div key={name}>
@@ -70,3 +65,14 @@ export function ServerRow({
     </div>
   )
 }
+
+const Meter = ({ of }: { readonly of: MeterView | undefined }) => (
+  <div role="cell" class={`disk ${of?.level ?? ''}`}>
+    {of && (
+      <span class="meter">
+        <i style={{ width: `${100 * of.share}%` }} />
+      </span>
+    )}
+    {of?.text}
+  </div>
+)

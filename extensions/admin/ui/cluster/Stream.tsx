@@ -41,6 +41,7 @@ export function Stream({ view, actsOn, addServer }: StreamProps) {
           </small>
           <small role="columnheader">Disk write</small>
           <small role="columnheader">Disk used</small>
+          <small role="columnheader">Memory</small>
           <small role="columnheader" class="spoken">
             Details
           </small>
@@ -52,7 +53,7 @@ export function Stream({ view, actsOn, addServer }: StreamProps) {
           <div class="lane" ref={lane} aria-hidden="true">
             <CommitsLane view={view} scale={scale} />
           </div>
-          <div role="cell" class="behind" aria-colspan={4}>
+          <div role="cell" class="behind" aria-colspan={5}>
             <p class="figure">{view.commits.headline}</p>
             <small>{view.commits.detail}</small>
           </div>

@@ -14,7 +14,15 @@ export interface Size {
 }
 
 /** Widths in characters. */
-const WIDTH = { name: 16, behind: 12, diskWrite: 12, diskUsed: 9, step: 19, bar: 30 } as const
+const WIDTH = {
+  name: 16,
+  behind: 12,
+  diskWrite: 12,
+  diskUsed: 9,
+  memory: 8,
+  step: 19,
+  bar: 30,
+} as const
 
 /** Fewest and most seconds that the diagram shows. */
 const SECONDS = { min: 12, max: 60 } as const
@@ -58,7 +66,8 @@ function diagram(view: ClusterView, columns: number): readonly Line[] {
   const behind = Math.max(WIDTH.behind, ...servers.map((it) => it.behind.text.length + 2))
   const left = name + 1 + label
   const free = columns - left - 2 - behind - WIDTH.diskWrite - WIDTH.diskUsed
-  const width = Math.max(SECONDS.min, Math.min(SECONDS.max, free))
+  const memory = free - WIDTH.memory < SECONDS.min ? 0 : WIDTH.memory
+  const width = Math.max(SECONDS.min, Math.min(SECONDS.max, free - memory))
   const axis = `${fit('', left)}${fit(`${width} s ago`, width - 3)}now`
   return [
     [
@@ -68,7 +77,7 @@ function diagram(view: ClusterView, columns: number): readonly Line[] {
     ],
     [
       span(
-        `${axis}  ${fit('Behind', behind)}${fit('Disk write', WIDTH.diskWrite)}Disk used`,
+        `${axis}  ${fit('Behind', behind)}${fit('Disk write', WIDTH.diskWrite)}Disk used${memory ? '  Memory' : ''}`,
         'faint',
       ),
     ],
@@ -80,6 +89,7 @@ function diagram(view: ClusterView, columns: number): readonly Line[] {
       cell(server.behind, behind),
       cell(server.diskWrite, WIDTH.diskWrite),
       cell(server.diskUsed, WIDTH.diskUsed),
+      ...(memory ? [span('  '), cell(server.memoryUsed, memory - 2)] : []),
     ]),
   ]
 }

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { canCommit } from '../../../../extensions/admin/ui/acts/afterwards.ts'
 import type { Commits, PeerFacts } from '../../../../extensions/admin/overview/report.ts'
 import { termColors } from '../../../../extensions/admin/ui/termColors.ts'
 import { bandOf, DAY, members, NOON, Story, textOf } from './story.ts'
@@ -143,11 +144,44 @@ describe('the view of a cluster', () => {
     expect(eventsOf(story)).toEqual(['c was started, as version 0.2.0', 'a and b were started'])
   })
 
-  it('says that writes are refused when one server is at its limit of memory', () => {
+  it('says that new data is refused when one server is at its limit of memory', () => {
     const { health } = healthy()
       .report('c', { facts: { full: '--max-memory' } })
       .view()
-    expect(health.headline).toBe('Limit reached. Writes are refused.')
+    expect(health.headline).toBe('Limit reached. New data is refused.')
+  })
+
+  it.each([
+    ['voter', 'Limit reached. New data is refused.', 'c has reached --max-old-space-size.'],
+    ['learner', 'Working. No server to spare.', 'c is short of memory.'],
+  ] as const)('tells what a full %s means to an application', (role, headline, words) => {
+    const ids = members('a', 'b', 'c').map((it) => (it.id === 'c' ? { ...it, role } : it))
+    const memory = { used: 9, limit: 9, isHigh: true } as const
+    const view = new Story(ids)
+      .led('b', 12, DAY, { host: 'application', diskWrite: 2 })
+      .report('c', { facts: { full: '--max-old-space-size', memory } })
+      .view()
+    expect(view.health.headline).toBe(headline)
+    expect(textOf(view.health.detail)).toContain(words)
+    expect(textOf(view.health.detail)).not.toMatch(/keys|disk/)
+    expect(view.servers[2]).toMatchObject({
+      diskWrite: { text: '2.0 ms' },
+      memoryUsed: { text: 'full' },
+    })
+    // A full cluster needs a larger server, or its consumer unblocked.
+    expect(canCommit(view)).toBe(true)
+  })
+
+  it('shows the memory of each server that reports it, and warns only where the server does', () => {
+    const { servers } = healthy()
+      .report('a', { facts: { memory: { used: 95, limit: 100 } } })
+      .report('b', { facts: { memory: { used: 82, limit: 100, isHigh: true } } })
+      .view()
+    expect(servers.map(({ memoryUsed }) => memoryUsed)).toEqual([
+      { text: '95 %', level: 'fine', share: 0.95 },
+      { text: '82 %', level: 'warning', share: 0.82 },
+      undefined,
+    ])
   })
 
   it('needs both majorities during a membership change', () => {
