@@ -5,17 +5,12 @@ import {
   combineLatest,
   distinctUntilChanged,
   EMPTY,
-  exhaustMap,
-  filter,
   ignoreElements,
   map,
   merge,
   of,
   skipWhile,
-  switchMap,
   tap,
-  timeInterval,
-  timer,
   type Observable,
 } from 'rxjs'
 import { boundaryOf } from 'rxraft/internal'
@@ -24,10 +19,11 @@ import type { LimitUsage } from '../../extensions/admin/limitUsage.ts'
 import type { LogLine } from '../../extensions/admin/monitoring/logLine.ts'
 import { formatBytes, formatList } from '../../extensions/admin/overview/view/format.ts'
 import type { StoreNode } from '../store/types.ts'
+import { compactNearLimit } from './compaction.ts'
 import { watchDisk } from './disk.ts'
 import { memoryLimits, watchMemory, type Memory } from './memory.ts'
 import { sizesWithin, type Sizes } from './sizes.ts'
-import { usageOf, type Usage } from './usage.ts'
+import { usageOf } from './usage.ts'
 
 export interface LimitOptions {
   /** Bytes of heap and buffers from which puts are refused. Default: 45 % of the host's or container's memory. */
@@ -40,9 +36,6 @@ export interface LimitOptions {
 export class OverLimit extends RaftError {
   readonly code = 'over-limit'
 }
-
-/** From this share of a limit on, a server compacts its log early. */
-const NEARLY_FULL = 0.9
 
 /** Milliseconds for which refusals share one look at what uses the space. */
 const SPACE_INTERVAL = 5000
@@ -90,7 +83,9 @@ export class Limits {
   }
 
   /** Measures while it is subscribed to. Emits when this server becomes full, and has space again. */
-  watch(node: Pick<StoreNode, 'status$' | 'snapshot' | 'query'>): Observable<LogLine> {
+  watch(
+    node: Pick<StoreNode, 'status$' | 'snapshot' | 'query' | 'scheduler'>,
+  ): Observable<LogLine> {
     this.#node = node
     const { data, maxDisk } = this.options
     const measured$ = combineLatest({
@@ -103,10 +98,7 @@ export class Limits {
       tap(({ role, full }) => (this.#full = role === 'leader' ? full : [])),
       catchError(() => EMPTY),
     )
-    const compacted$ = this.#usage$.pipe(
-      filter(({ memory, disk }) => isNearlyFull(memory) || isNearlyFull(disk)),
-      exhaustMap(() => compact(node)),
-    )
+    const compacted$ = compactNearLimit(node, this.#usage$)
     const changed$ = this.full$.pipe(
       skipWhile((isFull) => !isFull),
       map((isFull) => ({
@@ -136,14 +128,3 @@ export class Limits {
     return `${this.options.id} is at its limit of ${formatBytes(limit)} of ${kind}`
   }
 }
-
-const isNearlyFull = (usage: Usage | null): boolean =>
-  usage !== null && usage.used >= NEARLY_FULL * usage.limit
-
-/** Only a snapshot frees the log and the disk space of deleted keys. Rests afterwards, four times as long. */
-const compact = (node: Pick<StoreNode, 'snapshot'>): Observable<unknown> =>
-  node.snapshot().pipe(
-    catchError(() => of(0)),
-    timeInterval(),
-    switchMap(({ interval }) => timer(Math.max(500, 4 * interval))),
-  )

@@ -24,9 +24,19 @@ export interface Keyspace {
   readonly deadlines: Tree<string>
   /** Sum of the hashes of all entries, to compare two stores. */
   readonly hash: number
+  /** Sum of the lengths of all keys and values. */
+  readonly bytes: number
 }
 
-export const EMPTY_KEYSPACE: Keyspace = { entries: new Tree(), deadlines: new Tree(), hash: 0 }
+export const EMPTY_KEYSPACE: Keyspace = {
+  entries: new Tree(),
+  deadlines: new Tree(),
+  hash: 0,
+  bytes: 0,
+}
+
+const bytesOf = (key: string, entry: Entry | undefined): number =>
+  entry === undefined ? 0 : key.length + entry.value.length
 
 /** Writes the entry in place of `before`. May change what the same `run` has made: see `ApplyContext`. */
 export function withEntry(
@@ -43,6 +53,7 @@ export function withEntry(
     entries: contents.entries.with(key, { value, version, expires, hash }, run),
     deadlines: expires === undefined ? deadlines : deadlines.with(deadline(expires, key), key),
     hash: (contents.hash - (before?.hash ?? 0) + hash) | 0,
+    bytes: contents.bytes - bytesOf(key, before) + bytesOf(key, entry),
   }
 }
 
@@ -55,6 +66,7 @@ export function withoutEntry(
     entries: contents.entries.without(key),
     deadlines: withoutDeadline(contents, key, before),
     hash: (contents.hash - (before?.hash ?? 0)) | 0,
+    bytes: contents.bytes - bytesOf(key, before),
   }
 }
 

@@ -5,7 +5,7 @@ import { coordinationMachine, isForCoordination } from './coordination.ts'
 import { recordOf, NO_RECORDS, addRecord, nameOfRecord } from './idempotencyRecords.ts'
 import { compareKeys } from './keys.ts'
 import { EMPTY_KEYSPACE, expiredKeys, withEntry, withoutEntry, type Keyspace } from './keyspace.ts'
-import { memoryUses } from './memoryUses.ts'
+import { memoryOfStore, memoryUses } from './memoryUses.ts'
 import { decodeSortable } from './sortableNumber.ts'
 import { snapshotPieces, withPiece, type Piece } from './snapshot.ts'
 import type { Store } from './state.ts'
@@ -72,11 +72,11 @@ function applyCoordination(
 
 /** Names each field: an object spread would double the time to apply an entry. */
 const toStore = (
-  { entries, deadlines, hash }: Keyspace,
+  { entries, deadlines, hash, bytes }: Keyspace,
   now: number,
   index: Index,
   { answers, coordination }: Pick<Store, 'answers' | 'coordination'>,
-): Store => ({ entries, deadlines, hash, now, index, answers, coordination })
+): Store => ({ entries, deadlines, hash, bytes, now, index, answers, coordination })
 
 /**
  * Fingerprint of keys, time and coordination. It leaves out idempotency records, which may differ after
@@ -167,6 +167,8 @@ function query(state: Store, storeQuery: Query): QueryResult {
     }
     case 'count':
       return { items: [], more: false, index, now, count: entries.size }
+    case 'size':
+      return { items: [], more: false, index, now, bytes: memoryOfStore(state) }
     case 'record': {
       const name = nameOfRecord(state.answers, storeQuery.text, storeQuery.digest)
       return { items: [], more: false, index, now, name }

@@ -2,23 +2,18 @@ import { declaredUses, type MemoryUse } from 'rxraft/internal'
 import type { Store } from './state.ts'
 
 /** Roughly the memory of each, without the data of users. */
-const KEY_BYTES = 330
-const RECORD_BYTES = 400
-
-/** The first keys stand for the size of all. */
-const SAMPLE = 256
+const KEY_BYTES = 320
+const RECORD_BYTES = 350
 
 /** What a server names when its memory runs short. */
-export function memoryUses({ entries, answers, coordination }: Store): MemoryUse[] {
-  let [sampled, bytes] = [0, 0]
-  for (const { key, value: entry } of entries.ascend()) {
-    bytes += KEY_BYTES + key.length + entry.value.length
-    if (++sampled === SAMPLE) break
-  }
+export function memoryUses({ entries, bytes, answers, coordination }: Store): MemoryUse[] {
   const name = 'the store'
   return [
-    { name, count: entries.size, unit: 'keys', bytes: (bytes * entries.size) / (sampled || 1) },
+    { name, count: entries.size, unit: 'keys', bytes: KEY_BYTES * entries.size + bytes },
     { name, count: answers.size, unit: 'idempotency keys', bytes: RECORD_BYTES * answers.size },
     ...((coordination && declaredUses(coordination, coordination)) ?? []),
   ]
 }
+
+export const memoryOfStore = (state: Store): number =>
+  memoryUses(state).reduce((sum, { bytes }) => sum + bytes, 0)

@@ -57,7 +57,7 @@ export type Result =
 export type Query =
   | { readonly type: 'get'; readonly key: string }
   | List
-  | { readonly type: 'clock' | 'count' }
+  | { readonly type: 'clock' | 'count' | 'size' }
   | { readonly type: 'record'; readonly text: string; readonly digest: string }
   | ForCoordination<CoordinationQuery>
 
@@ -94,6 +94,8 @@ export interface QueryResult {
   readonly hasCoordination?: true | undefined
   /** Answer to `count`: the number of keys. */
   readonly count?: number
+  /** Answer to `size`: about the memory of all data. */
+  readonly bytes?: number
   /** Answer to `record`: the name under which that write was applied, if it was. */
   readonly name?: string | undefined
 }

@@ -24,7 +24,6 @@ const whenPutGets = (server: Server, status: number) =>
   eventually(
     async () => (await put(server, 'probe')).status === status || undefined,
     `status ${status}`,
-    // A full server rests four times as long as its last snapshot took.
     { within: 60_000 },
   )
 
