@@ -24,7 +24,10 @@ export function encodeBinary(value: ArrayBufferView | ArrayBuffer, kind: number)
 
 /** Creates a binary value with memory of its own. */
 export function decodeBinary(kind: number, bytes: Uint8Array): ArrayBufferView | ArrayBuffer {
-  const { buffer } = new Uint8Array(toLittleEndian(bytes, kind))
+  const copy = new Uint8Array(toLittleEndian(bytes, kind))
+  // To ask a small array for its `buffer` moves it out of the heap, where it takes more memory.
+  if (BINARY[kind] === Uint8Array) return copy
+  const { buffer } = copy
   if (kind === ARRAY_BUFFER) return buffer
   if (kind === DATA_VIEW) return new DataView(buffer)
   const Kind = BINARY[kind]

@@ -46,7 +46,8 @@ export class ObjectBuilder extends ContainerBuilder {
 
 export interface RecordShape {
   readonly names: readonly string[]
-  readonly hasNoPrototype: boolean
+  /** Returns the object that gets the fields. */
+  readonly create: () => object
 }
 
 /** Builds an object whose names all come before the parts. */
@@ -54,14 +55,10 @@ export class RecordBuilder extends ContainerBuilder {
   readonly value: Record<string, unknown>
   private readonly names: readonly string[]
 
-  constructor(
-    up: ContainerBuilder | undefined,
-    depth: number,
-    { names, hasNoPrototype }: RecordShape,
-  ) {
+  constructor(up: ContainerBuilder | undefined, depth: number, { names, create }: RecordShape) {
     super(up, depth, names.length)
     this.names = names
-    this.value = hasNoPrototype ? (Object.create(null) as Record<string, unknown>) : {}
+    this.value = create() as Record<string, unknown>
   }
 
   add(part: unknown): void {

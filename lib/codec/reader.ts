@@ -30,7 +30,7 @@ export class Reader {
   readonly #records = new Map<number, RecordShape>()
 
   constructor(
-    private readonly heads: Heads,
+    protected readonly heads: Heads,
     private readonly purpose: Purpose,
     private readonly detached?: Detached,
   ) {}
@@ -65,7 +65,7 @@ export class Reader {
     const start = this.heads.at
     const kind = this.heads.next()
     const { bytes, form, size, type, tag, at } = this.heads
-    if (kind === KIND.list) return this.#begin(new ListBuilder(this.#open, this.#depth(), size))
+    if (kind === KIND.list) return this.#begin(this.list(this.#open, this.#depth(), size))
     if (kind === KIND.map && this.purpose === 'state') return this.#map(size)
     if (kind === KIND.map) return this.#begin(new ObjectBuilder(this.#open, this.#depth(), size))
     if (kind === KIND.text && !isOrdinaryText(bytes, at - size, at, keepsHalves)) {
@@ -80,7 +80,21 @@ export class Reader {
       const data = bytes.subarray(at - size, at)
       return this.purpose === 'state' ? decodeBuffer(data) : data
     }
+    return this.leaf(start)
+  }
+
+  /** Returns the text or scalar that the latest head has passed. */
+  protected leaf(start: number): unknown {
+    const { bytes, at } = this.heads
     return (at - start <= SMALL_BYTES ? unpackSmall : unpack)(bytes, start, at, this.purpose)
+  }
+
+  protected list(parent: ContainerBuilder | undefined, depth: number, size: number): ListBuilder {
+    return new ListBuilder(parent, depth, size)
+  }
+
+  protected shape(names: string[], hasNoPrototype: boolean): RecordShape {
+    return { names, create: () => (hasNoPrototype ? (Object.create(null) as object) : {}) }
   }
 
   #map(size: number): unknown {
@@ -139,7 +153,7 @@ export class Reader {
         const length = this.#sizeOfList()
         const isLong = this.purpose === 'state' && this.heads.form === FORM.list32
         const names = Array.from({ length }, () => this.#name())
-        const shape = { names, hasNoPrototype: isLong && names[0] === names[1] }
+        const shape = this.shape(names, isLong && names[0] === names[1])
         this.#records.set(tag, shape)
         return this.#begin(this.#record(shape))
       }

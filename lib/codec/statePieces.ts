@@ -2,10 +2,11 @@
 import { isTable, TABLE, type MarkedTable } from '../protocol/support/tableMark.ts'
 import { isInstance } from '../protocol/support/values.ts'
 import { TableLoader, type TableInternals } from '../table/table.ts'
-import { decode } from './decode.ts'
 import { encode } from './encode.ts'
 import { EXT } from './format.ts'
 import { tag } from './heads.ts'
+import { CompactReader } from './restore/compactReader.ts'
+import { SharedTexts } from './restore/sharedTexts.ts'
 import { TABLE_FORM } from './tables.ts'
 
 /** A piece ends after about this many bytes of rows. */
@@ -73,12 +74,14 @@ function roughSize(value: unknown): number {
 /** Decodes what `encodePiece` has yielded, in the same order. */
 export class PieceDecoder {
   readonly #tables = new Map<unknown, TableLoader>()
+  readonly #texts = new SharedTexts()
 
   /** Returns the piece of the machine, or none for rows. */
   decode(bytes: Uint8Array): readonly unknown[] {
     const hasRows = ROWS_HEAD.every((byte, i) => byte === bytes[i])
     const start = hasRows ? ROWS_HEAD.length : 0
-    const value = decode(bytes, start, bytes.length, 'state', this.#tables)
+    const value = new CompactReader(bytes.subarray(start), this.#tables, this.#texts).read()
+    this.#texts.endPiece(hasRows)
     if (!hasRows) {
       if (this.#tables.size > 0) this.#tables.clear()
       return [value]

@@ -14,6 +14,7 @@ import { sizeOfSchedule } from './heap.ts'
 import { sizeOf } from './jobs.ts'
 import { memoryUses } from './memoryUses.ts'
 import { answerQuery } from './query.ts'
+import { linked } from './restoredRows.ts'
 import { inDatabase } from './sqlite.ts'
 import {
   createTables,
@@ -194,7 +195,8 @@ const machine = {
   restore(state, piece) {
     const [name, rows] = piece as Piece
     const next = state.draft()
-    for (const [key, row] of rows) (next.tables[name] as MemoryTable).set(key, row)
+    const table = next.tables[name] as MemoryTable
+    for (const entry of rows) table.set(...linked(next.tables, name, entry))
     return next
   },
   inDatabase,

@@ -1,0 +1,84 @@
+import { HOLE, ListBuilder, type ContainerBuilder, type RecordShape } from '../builders.ts'
+import { FIRST_RECORD, FORM } from '../format.ts'
+import { Heads, KIND } from '../heads.ts'
+import { Reader } from '../reader.ts'
+import type { Detached } from '../tables.ts'
+import { exactShape, MAX_EXACT_FIELDS } from './exactShapes.ts'
+import type { SharedTexts } from './sharedTexts.ts'
+
+/**
+ * Reads a piece of a snapshot into values that are as small as those of the running state. It builds each in its final
+ * form, because one piece can be the whole state.
+ */
+export class CompactReader extends Reader {
+  /** Each item takes a byte, so heads that announce more than this lie. */
+  #itemsLeft: number
+
+  constructor(
+    bytes: Uint8Array,
+    detached: Detached,
+    private readonly texts: SharedTexts,
+  ) {
+    const view = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
+    super(new Heads(view, 0, view.length), 'state', detached)
+    this.#itemsLeft = view.length
+  }
+
+  protected override leaf(start: number): unknown {
+    const { form } = this.heads
+    if (form < FIRST_RECORD) return form
+    const value = super.leaf(start)
+    return typeof value === 'string' ? this.texts.share(value) : value
+  }
+
+  protected override list(
+    parent: ContainerBuilder | undefined,
+    depth: number,
+    size: number,
+  ): ListBuilder {
+    if ((this.#itemsLeft -= size) < 0) return super.list(parent, depth, size)
+    const Builder = areFractions(this.heads, size) ? FractionsBuilder : ExactListBuilder
+    return new Builder(parent, depth, size)
+  }
+
+  protected override shape(names: string[], hasNoPrototype: boolean): RecordShape {
+    const isMap = hasNoPrototype || names.length > MAX_EXACT_FIELDS
+    if (!isMap && names.length > 0) return exactShape(names)
+    // A row often repeats its key.
+    for (let i = 0; i < names.length; i++) names[i] = this.texts.share(names[i]!)
+    return super.shape(names, hasNoPrototype)
+  }
+}
+
+/** Whether the next values are all numbers, and not all of them small integers. */
+function areFractions({ bytes, at, end }: Heads, count: number): boolean {
+  const heads = new Heads(bytes, at, end)
+  let hasFraction = false
+  for (let i = 0; i < count; i++) {
+    if (heads.next() !== KIND.scalar) return false
+    if (heads.form >= FIRST_RECORD && heads.form < FORM.float32) return false
+    hasFraction ||= heads.form === FORM.float64
+  }
+  return hasFraction
+}
+
+/** Reserves no spare slots. */
+class ExactListBuilder extends ListBuilder {
+  override readonly value = this.left === 0 ? [] : new Array<unknown>(this.left)
+
+  override add(part: unknown): void {
+    if (part !== HOLE) this.value[this.value.length - this.left] = part
+  }
+}
+
+/**
+ * V8 keeps a number in 8 bytes instead of 24 only while the code that creates and fills the array has seen nothing but
+ * numbers. So this has an `add` of its own, and no `new Array`, which would learn what becomes of its arrays.
+ */
+class FractionsBuilder extends ListBuilder {
+  override readonly value = Reflect.construct(Array, [this.left]) as unknown[]
+
+  override add(part: unknown): void {
+    this.value[this.value.length - this.left] = part
+  }
+}
