@@ -24,6 +24,7 @@ import type {
   Millis,
   NodeId,
   Position,
+  Room,
   Term,
 } from './types.ts'
 import type { WantedUpgrade } from './entries/upgrades.ts'
@@ -84,6 +85,8 @@ export type Event =
   | { readonly type: 'bootstrap'; readonly at: Millis; readonly members: InitialMembers }
   /** The application says whether this server is short of memory or of disk space. */
   | { readonly type: 'full'; readonly at: Millis; readonly isFull: boolean }
+  /** This server has measured its memory. */
+  | { readonly type: 'room'; readonly at: Millis; readonly room: Omit<Room, 'server'> }
   /** The state machine gave a chunk of its state after the entry at `index`. Valid until the next chunk is asked for. */
   | (Position & {
       readonly type: 'captured'

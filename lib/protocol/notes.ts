@@ -3,7 +3,7 @@ import type { Fingerprint } from './events.ts'
 import { isMark, type Mark } from './entries/marks.ts'
 import type { Forward, Message } from './messages.ts'
 import { send, type Turn } from './turn.ts'
-import type { CommandList, Index, NodeId, Term } from './types.ts'
+import type { CommandList, Index, NodeId, Room, Term } from './types.ts'
 import type { Question, Report } from './reports.ts'
 import type { Changes } from './state/changes.ts'
 import type { WantedUpgrade } from './entries/upgrades.ts'
@@ -33,6 +33,7 @@ export type Note =
   | Stuck
   | Missed
   | CommandsNote
+  | (Room & { readonly type: 'room' })
 
 /** The commands of the sender's code. A receiver answers a question with its own. */
 export interface CommandsNote {
@@ -260,6 +261,12 @@ function isValid(note: Note): boolean {
       return areCounts([note.term, note.maxBytes])
     case 'stuck':
       return areCounts([note.term, note.round, note.saved])
+    case 'room':
+      return (
+        areTexts([note.server]) &&
+        areCounts([note.free, note.applied]) &&
+        [undefined, 'heap', 'container', 'reported'].includes(note.shortage)
+      )
     case 'missed':
       return areCounts([note.commitIndex])
     case 'barrier':

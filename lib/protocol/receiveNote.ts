@@ -5,6 +5,7 @@ import { readForRepair, writeForRepair } from './comparison/repair.ts'
 import { appendControl } from './controls.ts'
 import { acceptOffer } from './earlyCommits.ts'
 import { answerMembership, noteRemoval } from './removal.ts'
+import { noteRoom } from './room.ts'
 import type { Note } from './notes.ts'
 import { acceptWindow } from './snapshots/send.ts'
 import { noteMissed, noteStuck } from './stuckDisk.ts'
@@ -18,6 +19,7 @@ export function receiveNote(turn: Turn, from: NodeId, note: Note | undefined): T
   if (note?.type === 'window') return acceptWindow(turn, from, note)
   if (note?.type === 'stuck') return noteStuck(turn, from, note)
   if (note?.type === 'missed') return noteMissed(turn, note)
+  if (note?.type === 'room') return noteRoom(turn, from, note)
   if (note === undefined || turn.state.config.compares !== true) return turn
   if (note.type === 'membership') return answerMembership(turn, from)
   if (note.type === 'removal') return noteRemoval(turn, note)

@@ -17,6 +17,7 @@ import type {
   NodeId,
   Position,
   ProtocolConfig,
+  Room,
   SnapshotMeta,
   Term,
 } from './types.ts'
@@ -62,6 +63,8 @@ export interface State extends Ballot {
   readonly heldResults: readonly { readonly sequence: number; readonly event: AppliedEvent }[]
   /** The application says that this server is short of memory or of disk space. */
   readonly isFull: boolean
+  /** The latest report of each server that is short of memory (`room.ts`), oldest first. */
+  readonly rooms: readonly (Room & { readonly until: Millis })[]
   /** Messages that break the protocol, counted since the start. */
   readonly invalidMessages: number
   readonly disk: DiskState
@@ -387,6 +390,7 @@ export const initialState = (config: ProtocolConfig): State => ({
   comparison: NO_COMPARISON,
   heldResults: [],
   isFull: false,
+  rooms: [],
   invalidMessages: 0,
   disk: {
     isLoaded: false,
@@ -473,6 +477,7 @@ const copyState = (state: State): State => ({
   comparison: state.comparison,
   heldResults: state.heldResults,
   isFull: state.isFull,
+  rooms: state.rooms,
   invalidMessages: state.invalidMessages,
   disk: state.disk,
   snapshots: state.snapshots,
@@ -539,11 +544,17 @@ export const isVoter = (state: State, id: NodeId): boolean => hasVote(state.memb
 export const otherVoters = ({ members, config }: State): readonly NodeId[] =>
   serversOf({ ...members, learners: [] }).filter((id) => id !== config.id)
 
-/** Servers that are short of memory or of disk space. A follower knows only about itself. */
-export function fullServers({ isFull, role, config }: State): readonly NodeId[] {
+/** Is this server short of memory or of disk space, by its own measure or by the application's? */
+export const countsAsFull = (state: State): boolean =>
+  state.isFull || (state.rooms.length > 0 && fullServers(state).includes(state.config.id))
+
+/** Servers that are short of memory or of disk space. Only a leader knows what each application reports. */
+export function fullServers({ isFull, role, config, rooms }: State): readonly NodeId[] {
   const full = isFull ? [config.id] : []
   if (role.type === 'leader')
     for (const peer of role.progress) if (peer.fullUntil > 0) full.push(peer.id)
+  for (const { server, shortage } of rooms)
+    if (shortage !== undefined && !full.includes(server)) full.push(server)
   return full
 }
 

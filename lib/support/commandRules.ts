@@ -7,6 +7,8 @@ export interface CommandRule {
   readonly type: string
   /** The version that brings the command. */
   readonly since: number
+  /** The command adds data, so the gate refuses it while a voter is full. */
+  readonly grows?: boolean | undefined
   /** A hash of the handler's text. */
   readonly source?: number | undefined
   /** Returns the command for the log, or throws `InvalidCommand`. */

@@ -39,6 +39,21 @@ export interface MemberCode {
   readonly code: { readonly version: number; readonly level: number } | undefined
 }
 
+/** The memory of a server, in bytes. */
+export interface MemoryUsage {
+  /** What is nearer to its limit: JavaScript's heap, or all memory of the process in its container or host. */
+  readonly kind: 'heap' | 'container'
+  /** Includes garbage, which a server collects before it warns or counts as full. */
+  readonly used: number
+  /** Where the server is full. */
+  readonly limit: number
+  /** Where the process would die. */
+  readonly size: number
+  /** The server has warned with `memory-high`. */
+  readonly isHigh: boolean
+  readonly isFull: boolean
+}
+
 /** What a tool such as `rxraft/admin` needs to operate a node that it has not created. */
 export interface NodeTools {
   /** What the storage and the transport say about themselves. */
@@ -66,6 +81,8 @@ export interface NodeTools {
   reportUse(use: 'schedules', isUsed$: Observable<boolean>): void
   /** The option of that name. */
   readonly maxCommandBytes: number
+  /** The latest measurement of this server's memory. `undefined` with the option `scheduler`, and outside Node.js. */
+  memory(): MemoryUsage | undefined
   /** Estimates the memory that `msgpack()` takes to decode these bytes. Throws for bytes that no client may send. */
   memoryOf(bytes: Uint8Array): number
   /** Opens a session as `node.session()` does, for a client, also on a follower. `owner` is a short ASCII text that is no secret. Cold. */

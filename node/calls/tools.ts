@@ -26,6 +26,7 @@ export const createTools = (
     level,
     reportUse,
     maxCommandBytes,
+    memory,
     openSession,
     ownerOf,
     acknowledge,
@@ -40,6 +41,7 @@ export const createTools = (
     | 'level'
     | 'reportUse'
     | 'maxCommandBytes'
+    | 'memory'
     | 'openSession'
     | 'ownerOf'
     | 'acknowledge'
@@ -56,6 +58,7 @@ export const createTools = (
   level,
   reportUse,
   maxCommandBytes,
+  memory,
   openSession,
   ownerOf,
   acknowledge,

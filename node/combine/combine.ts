@@ -3,6 +3,7 @@ import { isDurable } from '../../lib/options/checks.ts'
 import { checkNames } from '../../lib/options/names.ts'
 import { combineInDatabase } from './database.ts'
 import { combineReducers } from './reducers.ts'
+import { combineGrowth } from './growth.ts'
 import { combineRules } from './rules.ts'
 import type {
   AnyOptions,
@@ -51,7 +52,9 @@ export function combine(parts: Parts | DatabaseParts, given: AnyOptions = {}): o
       : combineInDatabase(parts as DatabaseParts, host, options)
   const hiddenParts = hiddenPartsOf(parts, options, host !== undefined)
   const own = { parts, main: options.main, upgrades: options.upgrades, hiddenParts }
-  return Object.assign(machine, own, combineRules(parts, options))
+  // In a database, the data of services takes no memory.
+  const growth = host === undefined && combineGrowth(parts as Parts, options.main)
+  return Object.assign(machine, own, combineRules(parts, options), growth)
 }
 
 /**

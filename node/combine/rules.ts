@@ -17,8 +17,9 @@ export function combineRules(
   if (Object.keys(parts).every(isFree)) return {}
   const rulesFor = (name: string): CommandRules => {
     const inWhole = (own: number): number => upgrades?.[name]?.[own - 1] ?? own
-    const change = ({ type, since, source, validate }: CommandRule): CommandRule => ({
+    const change = ({ type, since, grows, source, validate }: CommandRule): CommandRule => ({
       type,
+      grows,
       source,
       since: inWhole(since),
       validate: name === main ? validate : validate && named(name, validate),

@@ -30,6 +30,8 @@ interface LongForm<S, X, Returns, Schema> {
   readonly since?: number
   /** Checks the fields before the command enters the log. The log and `apply` get its output. Default: none. */
   readonly schema?: Schema & StandardSchema<unknown, object>
+  /** The command adds data. While a server's memory is full, it is refused with `NoSpace`. Default: `false`. */
+  readonly grows?: boolean
   readonly apply: (state: S, command: OutputOf<Schema>, context: X) => Returns
   /** Keeps functions out, which have an `apply` too. */
   readonly call?: never

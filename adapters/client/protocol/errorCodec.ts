@@ -64,6 +64,9 @@ const isAboutServer = ({ code, cause }: RaftError): boolean =>
 function describeError(error: unknown): WireError {
   if (!isRaftError(error)) return ['error', messageOf(error), false, false]
   const { code, outcome } = error
+  // Clients up to 0.7 take every `no-space` for a full disk, and repeat the command. They know this code from the store.
+  if (code === 'no-space' && !error.retryable)
+    return ['over-limit', error.message, false, false, code]
   const message = isAboutServer(error)
     ? `the server has failed (${code}): see its log`
     : error.message
@@ -125,6 +128,7 @@ function createError(
   details: readonly unknown[],
 ): RaftError | undefined {
   const [first, second, third] = details
+  if (code === 'over-limit' && first === 'no-space') return new NoSpace(message)
   switch (code) {
     case 'not-leader':
       return new NotLeader(typeof first === 'string' ? first : undefined, message)

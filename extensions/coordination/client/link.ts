@@ -406,7 +406,8 @@ const isPending = (error: unknown): boolean =>
   isRaftError(error) && error.code === 'command-failed' && error.retryable
 
 const isFull = (error: unknown): boolean =>
-  isRaftError(error) && 'kind' in error && error.kind === 'over-limit'
+  isRaftError(error) &&
+  (error.code === 'no-space' ? !error.retryable : 'kind' in error && error.kind === 'over-limit')
 
 const isStop = (error: unknown): boolean =>
   isRaftError(error) &&

@@ -1,5 +1,5 @@
 import type { Machine, Service } from 'rxraft'
-import { MEMORY_USES } from 'rxraft/internal'
+import { MEMORY_USES, type Growth } from 'rxraft/internal'
 import sortedBtree from 'sorted-btree'
 import type {
   Command,
@@ -15,6 +15,7 @@ import { sizeOf } from './jobs.ts'
 import { memoryUses } from './memoryUses.ts'
 import { answerQuery } from './query.ts'
 import { linked } from './restoredRows.ts'
+import { addedBy } from './space.ts'
 import { inDatabase } from './sqlite.ts'
 import {
   createTables,
@@ -33,6 +34,8 @@ const BTree = (sortedBtree as { default?: typeof sortedBtree }).default ?? sorte
 const ROWS_PER_PIECE = 64
 /** A piece ends after this many bytes of values. Encoding takes several times its size, which a full server lacks. */
 const BYTES_PER_PIECE = 64 * 1024
+/** Roughly the heap of a row or of its place in an index. */
+const INDEX_BYTES = 300
 
 function compareKeys(a: Key, b: Key): number {
   const length = Math.min(a.length, b.length)
@@ -183,6 +186,13 @@ function* piecesOf({ tables }: CoordinationState): Generator<Piece> {
   }
 }
 
+/** Tells the gate of a node which commands a full cluster refuses. */
+const growth: Growth<CoordinationState, Command> = {
+  addedBy: ({ tables }, command) => addedBy(tables, command),
+  heldIn: ({ tables }) =>
+    TABLE_NAMES.reduce((sum, name) => sum + INDEX_BYTES * (tables[name] as MemoryTable).size, 0),
+}
+
 const machine = {
   initial: new CoordinationState(),
   apply(state, command, context): readonly [CoordinationState, Result] {
@@ -200,6 +210,8 @@ const machine = {
     return next
   },
   inDatabase,
+  // It is no part of the public type.
+  ...({ growth } as object),
 } satisfies Machine<CoordinationState, Command, Result, Query, QueryResult> & Service
 
 /**

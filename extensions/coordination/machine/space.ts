@@ -1,7 +1,7 @@
 // What a server at its limit needs to know.
 
-import type { Command, JobState, QueryResult, SpaceUse } from '../protocol.ts'
-import { sizeOfSchedule } from './heap.ts'
+import type { Command, JobState, NewJob, QueryResult, SpaceUse } from '../protocol.ts'
+import { costOf, sizeOfSchedule } from './heap.ts'
 import { idsAt, jobsIn, sizeOf } from './jobs.ts'
 import { windowOf } from './limits.ts'
 import { isBusy } from './schedules.ts'
@@ -57,6 +57,21 @@ export function grows(tables: Tables, command: Command): boolean {
     (isIdleWorker || type === 'pause' || type === 'listen' || type === 'setMaxRunning') &&
     tables.queues.get([command.name]) === undefined
   )
+}
+
+/** Version 0.2 sends neither its process nor the time, and a refusal would end its schedule or its worker. */
+const isOldStream = (command: Command): boolean =>
+  ['schedule', 'fire', 'work'].includes(command.type) && !('process' in command || 'at' in command)
+
+const bytesOf = ({ value, key = '', once = '', trace = '' }: NewJob): number =>
+  2 * ROW_BYTES + value.length + 2 * (key.length + once.length) + trace.length
+
+/** About the memory that a command adds, or 0 if a full server lets it pass. */
+export function addedBy(tables: Tables, command: Command): number {
+  if (!grows(tables, command) || isOldStream(command)) return 0
+  if (command.type === 'add') return command.jobs.reduce((sum, job) => sum + bytesOf(job), 0)
+  if (command.type === 'setSchedule') return costOf({ ...command, name: command.schedule })
+  return 2 * ROW_BYTES + (command.type === 'set' ? command.value.length : 0)
 }
 
 const useOf = <T>(kind: SpaceUse['kind'], rows: T[], size: (row: T) => number): SpaceUse => ({

@@ -19,22 +19,27 @@ import type {
   Ruled,
 } from '../../../lib/support/commandRules.ts'
 import type { Deadlines } from '../../../lib/support/deadlines.ts'
+import type { Growing } from '../../../lib/support/growth.ts'
 import type { Awaitable } from '../../../lib/types/durableMachine.ts'
 import type { RaftNode } from '../../../lib/types/node.ts'
 import { failUnlessStarted, type StartState } from '../failUnlessStarted.ts'
+import { SpaceCheck, type SpaceContext } from './spaceCheck.ts'
 import { WaitingCommands, type WaitingLimits } from './waitingCommands.ts'
 
 interface AdmissionContext<C> extends Pick<RaftNode<never, never>, 'readIndex'> {
-  readonly core: StartState & {
-    readonly deadlines: Deadlines
-    readonly steps$: Observable<unknown>
-    readonly drain$: Observable<void>
-    readonly ending$: Observable<void>
-    readonly failure?: ErrorOptions | undefined
-  }
+  readonly core: StartState &
+    SpaceContext['core'] & {
+      readonly deadlines: Deadlines
+      readonly steps$: Observable<unknown>
+      readonly drain$: Observable<void>
+      readonly ending$: Observable<void>
+      readonly failure?: ErrorOptions | undefined
+    }
   readonly driver: { version(): number }
+  readonly memory: SpaceContext['memory']
   readonly settings: WaitingLimits & {
     readonly codec: Codec<C>
+    readonly scheduler: SchedulerLike
     readonly turnScheduler: SchedulerLike
   }
 }
@@ -47,14 +52,16 @@ export class Delayed<C> {
 /** The gate of all commands: decides which enter the log, when, and in what form. */
 export class Admission<C> {
   readonly waiting: WaitingCommands
+  readonly #space: SpaceCheck
   /** For each schema that has answered, whether it has always done so at once. */
   readonly #isPrompt = new Map<CommandRule, boolean>()
 
   constructor(
-    private readonly machine: object & Ruled,
+    private readonly machine: object & Ruled & Growing,
     private readonly context: AdmissionContext<C>,
   ) {
     this.waiting = new WaitingCommands(context.settings)
+    this.#space = new SpaceCheck(context)
     context.core.ending$.subscribe(() => this.waiting.stop(context.core.failure))
   }
 
@@ -66,21 +73,40 @@ export class Admission<C> {
     schemaTimeout?: Millis,
     bytes?: number,
   ): C | Delayed<C> {
-    const { waiting } = this
-    if (this.machine.commandRules === undefined && waiting.isEmpty) return command
+    const { waiting, machine } = this
+    const hasNoChecks = machine.commandRules === undefined && machine.growth === undefined
+    if (hasNoChecks && waiting.isEmpty) return command
     const fresh: Passage<C> = { schemaTimeout, bytes }
     const passage =
       caller && PASSAGE in caller ? ((caller as Retrying<C>)[PASSAGE] ??= fresh) : fresh
     try {
       if (!waiting.isEmpty) waiting.checkRoom()
       const checked = this.#checkPeers(this.#check(command, passage), passage, awaitsLeader)
-      if (waiting.isEmpty && !(checked instanceof Delayed)) return checked
+      const isNext = waiting.isEmpty && !(checked instanceof Delayed)
+      if (isNext && this.#space.check(checked) === undefined) return checked
       const held$ = checked instanceof Delayed ? checked.command$ : of(this.#copy(checked, passage))
-      return new Delayed(waiting.inTurn(held$, passage.bytes ?? 0, passage.memory || 0))
+      const inTurn$ = waiting.inTurn(held$, passage.bytes ?? 0, passage.memory || 0)
+      return new Delayed(inTurn$.pipe(concatMap(this.#whenThereIsSpace)))
     } catch (error) {
       return new Delayed(throwError(() => error))
     }
   }
+
+  /** Runs in the command's turn, so that later commands wait behind it. */
+  readonly #whenThereIsSpace = (command: C): Observable<C> =>
+    new Observable((subscriber) => {
+      const ask = (): void => {
+        if (subscriber.closed) return
+        try {
+          const signal$ = this.#space.check(command)
+          if (signal$ === undefined) return (subscriber.next(command), subscriber.complete())
+          this.waiting.holdFirst(signal$, (error) => (error ? subscriber.error(error) : ask()))
+        } catch (error) {
+          subscriber.error(error)
+        }
+      }
+      ask()
+    })
 
   #check(command: C, passage: Passage<C>): C | Delayed<C> {
     const rules = this.machine.commandRules

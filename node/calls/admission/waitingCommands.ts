@@ -45,7 +45,9 @@ export class WaitingCommands {
       this.#bytes > maxUncommittedBytes ||
       this.#memory > waitingMemory()
     if (this.#hasRefused)
-      throw new Overloaded('too many commands wait for their schema or version: try again later')
+      throw new Overloaded(
+        'too many commands wait for their schema, their version or for memory: try again later',
+      )
   }
 
   /** Emits or errors as `check$` does, but after all earlier commands. */
@@ -72,14 +74,14 @@ export class WaitingCommands {
   }
 
   /** Call it while a command goes on. It then stays first, until `again` has run after the signal or its end. */
-  holdFirst(signal$: Observable<unknown>, again: () => void): void {
+  holdFirst(signal$: Observable<unknown>, again: (error?: unknown) => void): void {
     const place = this.#places.first!
     place.release = undefined
-    const resume = (): void => {
-      place.release = again
+    const resume = (error?: unknown): void => {
+      place.release = () => again(error)
       this.#releaseFirst()
     }
-    signal$.pipe(first()).subscribe({ next: resume, error: resume })
+    signal$.pipe(first()).subscribe({ next: () => resume(), error: resume })
   }
 
   stop(failure?: ErrorOptions): void {

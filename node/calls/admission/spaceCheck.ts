@@ -1,0 +1,143 @@
+import {
+  auditTime,
+  concatMap,
+  defer,
+  first,
+  map,
+  race,
+  startWith,
+  takeUntil,
+  throwIfEmpty,
+  timer,
+} from 'rxjs'
+import type { Observable, SchedulerLike } from 'rxjs'
+import { NoSpace, Stopped } from '../../../lib/protocol/errors.ts'
+import { answersStaleReads } from '../../../lib/protocol/reads.ts'
+import { roomsOfVoters } from '../../../lib/protocol/room.ts'
+import { isVoter, type State } from '../../../lib/protocol/state.ts'
+import type { Millis, Room } from '../../../lib/protocol/types.ts'
+import type { DataOfMachine } from '../../memory/dataOfMachine.ts'
+import { LAST, type MemoryWatch } from '../../memory/memoryWatch.ts'
+import { whyRefused } from '../../memory/wording.ts'
+
+export interface SpaceContext {
+  readonly core: {
+    readonly state: State
+    readonly state$: Observable<State>
+    readonly ending$: Observable<void>
+    readonly hasCommands: boolean
+    readonly failure?: ErrorOptions | undefined
+  }
+  readonly settings: { readonly scheduler: SchedulerLike }
+  readonly memory: {
+    readonly data: Pick<DataOfMachine, 'declaredBy' | 'addedBy'>
+    readonly watch: Watch | undefined
+  }
+}
+
+type Watch = Pick<MemoryWatch, 'latest' | 'measure'>
+
+/** All servers admit commands at once, and a command may add more than its estimate. */
+const SHARE_OF_ROOM = 1 / 4
+/** Without this much, writes would only creep up to the limit. */
+const LEAST_CREDIT = 512 * 1024
+/** A voter that lags does not hold up the others for longer. */
+const PEER_WAIT: Millis = 500
+
+const creditOf = (room: number): number => Math.max(LEAST_CREDIT, SHARE_OF_ROOM * room)
+
+/**
+ * The gate's last check. It refuses what adds data while a voter is full. And it lets only a share of the room pass
+ * between two measurements, because a command that is in the log must run on every server, and at every restart.
+ */
+export class SpaceCheck {
+  /** What has passed since all voters were measured. */
+  #charged = 0
+  #isMeasured = false
+
+  constructor(private readonly context: SpaceContext) {}
+
+  /** Returns `undefined` if the command may go on, or else a signal after which to ask again. Throws `NoSpace`. */
+  check(command: unknown): Observable<unknown> | undefined {
+    const { core, memory } = this.context
+    const { data, watch } = memory
+    const declared = data.declaredBy(command)
+    const bytes = declared || data.addedBy(command)
+    if (bytes === 0) return undefined
+    const rooms = this.#rooms()
+    // Released programs add jobs while their own `full$` is true.
+    const full = rooms.find(({ shortage }) => shortage && (declared > 0 || shortage !== 'reported'))
+    if (full !== undefined) {
+      // Only its state tells whether a schedule or a value is new.
+      if (declared === 0 && !answersStaleReads(core.state))
+        return this.#unlessStopped(core.state$.pipe(first(answersStaleReads)))
+      throw new NoSpace(whyRefused(full.server, full.shortage!))
+    }
+    if (watch === undefined) return undefined
+    const room = rooms.reduce((least, it) => Math.min(least, it.free), watch.latest.room)
+    const cost = Math.max(bytes, watch.latest.perEntry)
+    if (!this.#isMeasured && this.#charged + cost > creditOf(room))
+      return this.#unlessStopped(this.#measure(watch, bytes))
+    this.#isMeasured = false
+    this.#charged += cost
+    return undefined
+  }
+
+  /** This server's own watch knows sooner than its state. */
+  #rooms(): readonly Room[] {
+    const { core, memory, settings } = this.context
+    const { state } = core
+    const rooms = state.rooms.length === 0 ? NONE : roomsOfVoters(state, settings.scheduler.now())
+    const own = memory.watch?.latest
+    if (own?.isFull !== true || !isVoter(state, state.config.id)) return rooms
+    return [{ server: state.config.id, free: 0, applied: 0, shortage: own.kind }]
+  }
+
+  #unlessStopped(signal$: Observable<unknown>): Observable<unknown> {
+    const { core } = this.context
+    return signal$.pipe(
+      takeUntil(core.ending$),
+      throwIfEmpty(() => new Stopped('none', core.failure)),
+    )
+  }
+
+  #measure(watch: Watch, bytes: number): Observable<unknown> {
+    const { core } = this.context
+    return this.#settled().pipe(
+      concatMap(() => this.#peersMeasured()),
+      concatMap(() => watch.measure(bytes)),
+      map(({ used, size, kind }) => {
+        if (bytes > LEAST_CREDIT && used + bytes > LAST * size)
+          throw new NoSpace(whyRefused(core.state.config.id, kind, bytes))
+        this.#charged = 0
+        this.#isMeasured = true
+      }),
+    )
+  }
+
+  /** Emits once the commands that have passed are applied. Callers get their results after the step, hence the delay. */
+  #settled(): Observable<unknown> {
+    const { core, settings } = this.context
+    return core.state$.pipe(
+      auditTime(0, settings.scheduler),
+      startWith(0),
+      first(() => !core.hasCommands),
+    )
+  }
+
+  #peersMeasured(): Observable<unknown> {
+    const { core, settings } = this.context
+    return defer(() => {
+      const { appliedIndex, config } = core.state
+      const isKnown = ({ server, applied, free, shortage }: Room): boolean =>
+        server === config.id ||
+        shortage !== undefined ||
+        applied >= appliedIndex ||
+        creditOf(free) > 2 * this.#charged
+      const known$ = core.state$.pipe(first(() => this.#rooms().every(isKnown)))
+      return race(known$, timer(PEER_WAIT, settings.scheduler))
+    })
+  }
+}
+
+const NONE: readonly Room[] = []

@@ -1,0 +1,77 @@
+import { BehaviorSubject, defer, first, map, of, switchMap, tap } from 'rxjs'
+import type { Observable, SchedulerLike } from 'rxjs'
+import type { Event } from '../../lib/protocol/events.ts'
+import { bytesAfter } from '../../lib/protocol/log.ts'
+import type { State } from '../../lib/protocol/state.ts'
+import type { MemoryUsage } from '../../lib/types/toolTypes.ts'
+import type { MachineDriver } from '../machines/driver.ts'
+import type { Reporting } from '../notices/notices.ts'
+import { DataOfMachine } from './dataOfMachine.ts'
+import type { Gauge } from './gauge.ts'
+import { describeLargest } from './largest.ts'
+import { MemoryWatch } from './memoryWatch.ts'
+import { reportRoom, withNotices } from './reportMemory.ts'
+
+interface Settings extends Reporting {
+  readonly full$: Observable<boolean>
+  readonly scheduler: SchedulerLike
+}
+
+/** What a node has for its memory. */
+export interface Memory {
+  /** Absent where nothing can be measured, as in virtual time. */
+  readonly watch: MemoryWatch | undefined
+  readonly data: DataOfMachine
+  /** The application's own `full$`, for the engine to subscribe to. */
+  readonly full$: Observable<boolean>
+  /** An effect of the engine. */
+  readonly effect: () => Observable<Event>
+  readonly usage: () => MemoryUsage | undefined
+}
+
+/** Joins the watch with a node's machine, its notices and its reducer. */
+export function createMemory(
+  machine: object,
+  driver: MachineDriver<never, unknown>,
+  { full$, scheduler, notices }: Settings,
+  core: () => { readonly state: State; readonly state$: Observable<State> },
+  gauge: Gauge | undefined,
+): Memory {
+  const data = new DataOfMachine(machine, driver)
+  const applied = () => {
+    const { disk, snapshots, appliedIndex } = core().state
+    return disk.isLoaded && snapshots.restoring === undefined ? appliedIndex : undefined
+  }
+  const watch =
+    gauge &&
+    new MemoryWatch(gauge, {
+      applied,
+      bytesAfter: (index) => bytesAfter(core().state.log, index),
+      canRefuse: (it) => data.canRefuse(it),
+    })
+  const largest = ({ used }: MemoryUsage): string => {
+    const { log } = core().state
+    const entries = { count: log.lastIndex - log.base.index, bytes: bytesAfter(log, 0) }
+    const phrase = describeLargest({ machine, driver, log: entries }, used)
+    return phrase === undefined ? '' : `, and ${phrase}`
+  }
+  const isFull$ = new BehaviorSubject(false)
+  const declared$ = defer(() => core().state$).pipe(
+    map(() => data.declares),
+    first(Boolean, false),
+  )
+  const reading$ = watch?.reading$.pipe(withNotices(notices, largest))
+  // Only `grows` makes the other servers act on it. A machine in a thread declares that once it is open.
+  const isReported$ = isFull$.pipe(switchMap((isFull) => (isFull ? declared$ : of(false))))
+  return {
+    watch,
+    data,
+    full$: full$.pipe(tap((isFull) => isFull$.next(isFull))),
+    effect: () => reportRoom(reading$, isReported$, scheduler),
+    usage: () => {
+      if (watch === undefined) return undefined
+      const { used, limit, size, kind, isHigh, isFull } = watch.latest
+      return { used, limit, size, kind, isHigh, isFull }
+    },
+  }
+}

@@ -1,0 +1,52 @@
+import { memoryOfValue } from '../../lib/codec/memory.ts'
+import { findRule, rulesOf, type CommandRules } from '../../lib/support/commandRules.ts'
+import { declaresGrowth, type Growing } from '../../lib/support/growth.ts'
+import type { MachineDriver } from '../machines/driver.ts'
+
+/** A row's place in its table, or a job that the command enqueues. */
+const ENTRY_BYTES = 1024
+
+/** From this share of the heap on, the data of services is part of why a server is full. */
+const NOTABLE_SHARE = 1 / 32
+
+/** What the commands of a machine add to its state. */
+export class DataOfMachine {
+  #rules: CommandRules | undefined
+  #declares = false
+
+  constructor(
+    private readonly machine: object & Growing,
+    private readonly driver: Pick<MachineDriver<never, unknown>, 'reducer'>,
+  ) {}
+
+  /** Whether a command is declared with `grows`. A machine in a thread knows that once it is open. */
+  get declares(): boolean {
+    const rules = rulesOf(this.machine)
+    if (rules !== this.#rules) this.#declares = rules !== undefined && declaresGrowth(rules)
+    this.#rules = rules
+    return this.#declares
+  }
+
+  /** About the memory that a command with `grows` adds, and 0 for any other. */
+  declaredBy(command: unknown): number {
+    if (!this.declares || findRule(this.#rules!, command)?.grows !== true) return 0
+    return ENTRY_BYTES + (memoryOfValue(command) || 0)
+  }
+
+  /** About the memory that a command adds to a service. */
+  addedBy(command: unknown): number {
+    const { growth } = this.machine
+    if (growth === undefined) return 0
+    try {
+      return growth.addedBy(this.driver.reducer!.view().state, command)
+    } catch {
+      // A malformed command gets its error from the machine.
+      return 0
+    }
+  }
+
+  canRefuse(heap: number): boolean {
+    const held = this.machine.growth?.heldIn(this.driver.reducer?.view().state) ?? 0
+    return this.declares || held >= NOTABLE_SHARE * heap
+  }
+}

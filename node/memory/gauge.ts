@@ -1,0 +1,64 @@
+// The only code that asks V8 what a server's memory holds.
+import { containerBytes, heapLimit } from '../../lib/support/memory.ts'
+
+/** Bytes of JavaScript's heap, and of the whole process with its buffers. */
+export interface Sizes {
+  readonly heap: number
+  readonly container: number
+}
+
+/** Includes garbage. */
+export interface Usage extends Sizes {
+  /** New objects. Those that live join `heap` at the next collections, all at once. */
+  readonly young: number
+}
+
+export interface Gauge {
+  /** Where the process dies. */
+  readonly limits: Sizes
+  read(): Usage
+  /** Resolves after a full collection of garbage. `lazy` waits up to 20 s for one that V8 begins by itself. */
+  collect(when: 'eager' | 'lazy'): Promise<unknown>
+}
+
+/** What Node.js needs beside heap and buffers: stacks, threads and the allocator. */
+const NATIVE_BYTES = 48 * 2 ** 20
+
+/** There is none in a browser, in Bun and in Deno. */
+export function gaugeOfProcess(): Gauge | undefined {
+  const { getBuiltinModule, versions } = (globalThis.process ?? {}) as Partial<NodeJS.Process>
+  if (getBuiltinModule === undefined || versions?.['bun'] || versions?.['deno']) return undefined
+  const v8 = getBuiltinModule('node:v8')
+  const container = Math.min(containerBytes(), getBuiltinModule('node:os').totalmem())
+  return {
+    limits: { heap: heapLimit(), container },
+    read() {
+      let [heap, young, reserved] = [0, 0, NATIVE_BYTES]
+      for (const space of v8.getHeapSpaceStatistics()) {
+        if (space.space_name.startsWith('new_')) {
+          young += space.space_used_size
+          reserved += space.physical_space_size
+        } else heap += space.space_used_size
+      }
+      // The resident size would count memory that the allocator keeps after a delete.
+      const estimate = heap + reserved + v8.getHeapStatistics().external_memory
+      const isNear = estimate > container / 2
+      const total = isNear ? Math.min(estimate, process.memoryUsage.rss()) : estimate
+      return { heap, young, container: total }
+    },
+    collect,
+  }
+}
+
+/** Collects in small steps. `gc()` would stop a server with a large heap for long enough to cause an election. */
+function collect(when: 'eager' | 'lazy'): Promise<unknown> {
+  // Node.js warns that the function is experimental, which an operator cannot act on.
+  const emitWarning: unknown = Reflect.get(process, 'emitWarning')
+  process.emitWarning = () => undefined
+  try {
+    const execution = when === 'eager' ? when : 'default'
+    return process.getBuiltinModule('node:vm').measureMemory({ execution })
+  } finally {
+    Object.assign(process, { emitWarning })
+  }
+}

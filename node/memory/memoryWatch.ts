@@ -1,0 +1,174 @@
+import { defer, Observable, of, Subject, take } from 'rxjs'
+import type { Index, Millis } from '../../lib/protocol/types.ts'
+import type { MemoryUsage } from '../../lib/types/toolTypes.ts'
+import type { Gauge, Sizes, Usage } from './gauge.ts'
+import { BELOW, markAfter, RELEASE } from './mark.ts'
+
+/** The shares of a limit from which a server warns, and is full: see docs/internals/memory.md. */
+const HIGH = 0.7
+const FULL = 0.88
+/** V8 gives up about here. */
+export const LAST = 0.97
+
+/** Bytes a millisecond: more than commands can add. */
+const MAX_GROWTH = 200_000
+/** The heap that a byte of the log can become, as in a small job. */
+const EXPANSION = 16
+
+/** What the watch asks its server. */
+export interface Watched {
+  /** `undefined` while the server restores its state, when a collection could only harm. */
+  applied(): Index | undefined
+  bytesAfter(index: Index): number
+  /** Whether the gate could refuse what fills a heap of this size. */
+  canRefuse(heap: number): boolean
+}
+
+export interface Reading extends MemoryUsage {
+  /** Bytes that can be added before `limit`, by heap and container. Negative beyond it. */
+  readonly room: number
+  /** The last entry that `room` is known to include. */
+  readonly applied: Index
+  /** What an entry has added to the heap, between the last two collections. */
+  readonly perEntry: number
+}
+
+/** Measures a server's memory. Garbage counts until that could make a difference: then the watch has it collected. */
+export class MemoryWatch {
+  readonly #readings$ = new Subject<Reading>()
+  readonly #collected$ = new Subject<Reading>()
+  #latest: Reading
+  /** The share of the limits at which this server is full. */
+  #level = FULL
+  #high = BELOW
+  #full = BELOW
+  /** The heap after the last collection, or else at the start. */
+  #alive: { readonly heap: number; readonly applied: Index }
+  #perEntry = 0
+  /** When each kind of collection may begin again. `Infinity` while one is under way. */
+  readonly #due = { eager: 0, lazy: 0 }
+
+  constructor(
+    private readonly gauge: Gauge,
+    private readonly server: Watched,
+  ) {
+    const usage = gauge.read()
+    this.#alive = { heap: usage.heap, applied: 0 }
+    this.#latest = this.#reading(usage, 0)
+  }
+
+  get latest(): Reading {
+    return this.#latest
+  }
+
+  /** Measures while it is subscribed to: once a second, and more often near the limit. */
+  readonly reading$ = new Observable<Reading>((subscriber) => {
+    let timer: NodeJS.Timeout
+    const look = (): void => {
+      const { room, isFull } = this.#look()
+      if (subscriber.closed) return
+      timer = setTimeout(look, isFull ? 200 : Math.min(1000, Math.max(20, room / MAX_GROWTH)))
+      timer.unref?.()
+    }
+    this.#readings$.subscribe(subscriber)
+    timer = setTimeout(look, 0)
+    return () => clearTimeout(timer)
+  })
+
+  /** Emits at once if `bytes` more would fit beside the garbage, and otherwise after a collection. */
+  measure(bytes: number): Observable<Reading> {
+    return defer(() => {
+      const reading = this.#look()
+      const applied = this.server.applied()
+      if (reading.room >= bytes || applied === undefined) return of(reading)
+      if (this.#due.eager !== Infinity) this.#collect('eager', applied)
+      return this.#collected$.pipe(take(1))
+    })
+  }
+
+  #look(): Reading {
+    const usage = this.gauge.read()
+    const applied = this.server.applied()
+    if (applied === undefined) return this.#emit(usage, this.#latest.applied)
+    const likely = { ...usage, heap: usage.heap + this.#aliveIn(usage.young, applied) }
+    const share = this.#shareOf(likely)
+    // What is alive is no more than this, so a low figure needs no collection.
+    if (share < HIGH * RELEASE) this.#high = BELOW
+    if (share < this.#level * RELEASE) this.#full = BELOW
+    const isOver = share >= this.#level || this.#full.isPassed
+    const when = isOver ? 'eager' : share >= HIGH || this.#high.isPassed ? 'lazy' : undefined
+    if (when !== undefined && now() >= this.#due[when]) this.#collect(when, applied)
+    return this.#emit(likely, isOver ? this.#latest.applied : applied)
+  }
+
+  /** Young objects are mostly garbage, but a small heap has no room for all of them. So entries may have left theirs there. */
+  #aliveIn(young: number, applied: Index): number {
+    const since = this.#alive.applied
+    const byEntries = this.#perEntry * Math.max(0, applied - since)
+    return Math.min(young, Math.max(byEntries, EXPANSION * this.server.bytesAfter(since)))
+  }
+
+  #collect(when: 'eager' | 'lazy', applied: Index): void {
+    const start = now()
+    this.#due[when] = Infinity
+    const end = (): void => {
+      if (!this.#readings$.observed) return
+      const usage = this.gauge.read()
+      this.#judge(usage, this.server.applied() ?? applied)
+      this.#due[when] = now() + this.#restAfter(when, now() - start)
+      const reading = this.#emit(usage, this.#alive.applied)
+      if (when === 'eager') this.#collected$.next(reading)
+    }
+    this.gauge.collect(when).then(end, end)
+  }
+
+  #judge(usage: Usage, applied: Index): void {
+    const entries = applied - this.#alive.applied
+    if (entries > 0) this.#perEntry = Math.max(0, usage.heap - this.#alive.heap) / entries
+    this.#alive = { heap: usage.heap, applied }
+    const share = this.#shareOf(usage)
+    // A refusal that cannot help would only end a program that can run.
+    if (share >= HIGH && !this.#full.isPassed)
+      this.#level = this.server.canRefuse(this.gauge.limits.heap) ? FULL : LAST
+    const alive = (level: number) => ({ share: share / level, at: now(), applied })
+    this.#high = markAfter(this.#high, alive(HIGH))
+    this.#full = markAfter(this.#full, alive(this.#level))
+  }
+
+  /** V8 ends a process that spends most of its time on collections. */
+  #restAfter(when: 'eager' | 'lazy', took: Millis): Millis {
+    if (when === 'lazy') return this.#high.isPassed ? 60_000 : 0
+    return this.#full.isPassed ? Math.max(1000, 4 * took) : 3 * took
+  }
+
+  #shareOf({ heap, container }: Sizes): number {
+    const { limits } = this.gauge
+    return Math.max(heap / limits.heap, container / limits.container)
+  }
+
+  #emit(sizes: Sizes, applied: Index): Reading {
+    const reading = (this.#latest = this.#reading(sizes, applied))
+    this.#readings$.next(reading)
+    return reading
+  }
+
+  #reading(sizes: Sizes, applied: Index): Reading {
+    const { limits } = this.gauge
+    const isHeap = sizes.heap / limits.heap >= sizes.container / limits.container
+    const kind = isHeap ? 'heap' : 'container'
+    const roomIn = (of: keyof Sizes): number => Math.floor(this.#level * limits[of] - sizes[of])
+    return {
+      kind,
+      used: Math.round(sizes[kind]),
+      limit: Math.floor(this.#level * limits[kind]),
+      size: limits[kind],
+      isHigh: this.#high.isPassed || this.#full.isPassed,
+      isFull: this.#full.isPassed,
+      room: Math.min(roomIn('heap'), roomIn('container')),
+      applied,
+      perEntry: this.#perEntry,
+    }
+  }
+}
+
+const now = (): Millis => performance.now()
