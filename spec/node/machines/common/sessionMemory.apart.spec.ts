@@ -29,3 +29,10 @@ it.each([1, 40])('a session takes less than 650 bytes after %i commands', (comma
   const sessions = sessionsAfter(commands)
   expect((liveHeap() - before) / sessions.size).toBeLessThan(650)
 })
+
+it('a session whose client has acknowledged its results takes less than 350 bytes', () => {
+  const before = liveHeap()
+  const sessions = sessionsAfter(7)
+  for (let session = 1; session <= SESSIONS; session++) sessions.acknowledge({ session, lowest: 7 })
+  expect((liveHeap() - before) / sessions.size).toBeLessThan(350)
+})
