@@ -236,10 +236,15 @@ const error = new (require('rxraft').NotLeader)('b')
 console.log(error.name, error instanceof NotLeader)
 for (const path of ${JSON.stringify(ENTRY_POINTS)}) {
   const exported = require(path)
+  const imported = await import(path)
+  for (const name of new Set([...Object.keys(exported), ...Object.keys(imported)]))
+    if (!(name in imported && name in exported) || imported[name] !== exported[name]) console.log(path, 'differs in', name)
   for (const [name, it] of Object.entries(exported)) {
     if (it.prototype instanceof Error && exported[it.name] !== it) console.log(name, 'is called', it.name)
   }
 }
+// Node.js scans a CommonJS file that a module imports, which is slow for a long one.
+if (!require.cache[require.resolve('rxraft').replace(/cjs$/, 'all.cjs')]) console.log('scans the entry point')
 for (const path in require.cache) if (/msgpackr-extract|[.]node$/.test(path)) console.log('loads', path)
 `
 
