@@ -126,6 +126,9 @@ export const nodeFileSystem = fileSystemOn(logThread)
 /** For long calls, such as those of a snapshot. */
 export const backgroundFileSystem = fileSystemOn(backgroundThread)
 
+/** The same for files that stay open. A thread lives as long as its files, so the log's thread opens and closes them. */
+export const snapshotFileSystem: FileSystem = { ...backgroundFileSystem, open: nodeFileSystem.open }
+
 /** For tools that no node waits for. */
 export const poolFileSystem = fileSystemOn(alignedPool)
 

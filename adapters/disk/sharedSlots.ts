@@ -22,7 +22,14 @@ export class SharedSlots {
   readonly #free: number[] = []
 
   /** `introduce` gives the thread the slot with the next number. */
-  constructor(private readonly introduce: (slot: Uint8Array) => void) {}
+  constructor(private introduce: (slot: Uint8Array) => void) {}
+
+  /** Gives all slots to another thread. No call may be under way. */
+  moveTo(introduce: (slot: Uint8Array) => void): this {
+    this.introduce = introduce
+    for (const slot of this.#slots) introduce(slot)
+    return this
+  }
 
   /** Returns the arguments for the thread, and what to call with its answer. */
   share(

@@ -8,6 +8,9 @@ import { Mailbox, PROGRAM, type Answer, type Outcome } from './threadProgram.ts'
 /** A thread without open files ends after so much idle time, which frees about 10 MB. */
 const IDLE_MS = 3_000
 
+/** A start takes about 60 ms of processor time. So a thread that is needed again this soon waits this long. */
+const BUSY_IDLE_MS = 30_000
+
 /** A start can fail for a passing reason, such as a lack of descriptors. */
 const RETRY_MS = 10_000
 
@@ -24,6 +27,8 @@ interface Running {
   readonly mailbox: Mailbox
   readonly slots: SharedSlots
   readonly pending: Pending[]
+  readonly idleMs: number
+  idle?: ReturnType<typeof setTimeout>
   openFiles: number
   hasStarted: boolean
   hasDied?: true
@@ -42,7 +47,8 @@ const openers = new Map<unknown, { readonly thread: DiskThread; readonly running
 export class DiskThread implements Caller {
   #running: Running | undefined
   #failedAt = -Infinity
-  #idle: ReturnType<typeof setTimeout> | undefined
+  /** The thread that has ended last for lack of work. */
+  #rested: { readonly at: number; readonly slots: SharedSlots } | undefined
 
   get usesPool(): boolean {
     return this.#running === undefined && this.#failedAt !== -Infinity
@@ -69,8 +75,21 @@ export class DiskThread implements Caller {
     try {
       const mailbox = new Mailbox(createWorker)
       const { worker } = mailbox
-      const slots = new SharedSlots((slot) => mailbox.sendSlot(slot))
-      const running = { worker, mailbox, slots, pending: [], openFiles: 0, hasStarted: false }
+      const rested = this.#rested
+      this.#rested = undefined
+      const introduce = (slot: Uint8Array): void => mailbox.sendSlot(slot)
+      const slots = rested?.slots.moveTo(introduce) ?? new SharedSlots(introduce)
+      const isBusy = rested !== undefined && performance.now() - rested.at < BUSY_IDLE_MS
+      const idleMs = isBusy ? BUSY_IDLE_MS : IDLE_MS
+      const running = {
+        worker,
+        mailbox,
+        slots,
+        idleMs,
+        pending: [],
+        openFiles: 0,
+        hasStarted: false,
+      }
       const onEnd = (reason: unknown): void => this.#onEnd(running, reason)
       worker.on('message', (answer: Answer) => this.#onAnswer(running, answer))
       worker.on('error', onEnd).on('exit', onEnd)
@@ -95,7 +114,7 @@ export class DiskThread implements Caller {
     }
     if (running.pending.length === 0) {
       running.worker.unref()
-      if (running.openFiles === 0) this.#endLater()
+      if (running.openFiles === 0) this.#endLater(running)
     }
     call?.finish(error ? Object.assign(new Error(error.message), error) : null, result)
   }
@@ -112,17 +131,18 @@ export class DiskThread implements Caller {
     }
   }
 
-  #endLater(): void {
-    if (this.#idle !== undefined) return void this.#idle.refresh()
+  #endLater(running: Running): void {
+    if (running.idle !== undefined) return void running.idle.refresh()
     // The timers of the module work after a test has faked or removed the global ones.
     const timers = process.getBuiltinModule('node:timers')
-    this.#idle = timers.setTimeout(() => this.#endIfIdle(), IDLE_MS).unref()
+    running.idle = timers.setTimeout(() => this.#endIfIdle(running), running.idleMs).unref()
   }
 
-  #endIfIdle(): void {
-    const running = this.#running
-    if (running?.pending.length !== 0 || running.openFiles > 0) return
+  /** The next call starts another thread, also while this one is still ending. */
+  #endIfIdle(running: Running): void {
+    if (this.#running !== running || running.pending.length > 0 || running.openFiles > 0) return
     this.#running = undefined
+    this.#rested = { at: performance.now(), slots: running.slots }
     void running.worker.terminate()
   }
 }
