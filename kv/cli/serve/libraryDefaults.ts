@@ -4,7 +4,7 @@
  */
 export const LIBRARY_DEFAULTS = {
   // adapters/storage/file.ts#FileOptions
-  segmentSize: '16777216',
+  segmentSize: '1.5 to 16 MiB, by the load',
   keepSegments: '0',
   // adapters/client/server.ts#ServeClientsOptions
   maxDescriptors: 'the limit on Linux (ulimit -n), elsewhere 4096',

@@ -21,6 +21,7 @@ import {
   rewriteInPlace,
   type SegmentHeader,
 } from './segment.ts'
+import { sizeToHold, type SegmentSizes } from './segmentSizes.ts'
 import { isSnapshotDraft } from '../snapshots/snapshotFile.ts'
 import type { OpenSnapshot } from '../snapshots/snapshotReader.ts'
 
@@ -67,7 +68,7 @@ export interface OpenLog {
 export async function openLog(
   files: FileSystem,
   directory: string,
-  segmentSize: number,
+  sizes: SegmentSizes,
   owner: Owner,
   loaded?: LoadedLog,
 ): Promise<OpenLog> {
@@ -77,10 +78,6 @@ export async function openLog(
   const { state, segments, sequence, torn } = found
   const logId = found.logId ?? randomBytes(8).readBigUInt64LE()
   const number = segments.at(-1)?.number ?? 1
-  const size = Math.max(segmentSize, found.tail?.length ?? 0)
-  const content =
-    rewriteLastSegment(found, { cluster, size }) ??
-    encodeHeader({ number, logId, firstSequence: 1, cluster, size })
   await removeDrafts(files, directory)
   const failures = new FailuresFile(files, directory, logId)
   const failed = await failures.load(state.snapshot?.index ?? 0)
@@ -89,8 +86,11 @@ export async function openLog(
     await writeIdentity(files, directory, { ...identity, cluster })
   }
   const isSound = torn === undefined && cluster === found.cluster
-  const canStay = isSound && (segments.at(-1)?.size ?? 0) >= segmentSize
-  const prepared = await prepareSegment(files, directory, number, segmentSize).catch(
+  const presentSize = segments.at(-1)?.size ?? 0
+  const canStay = isSound && presentSize >= sizes.smallest
+  const used = found.tail?.length ?? 0
+  const copySize = sizeToHold(sizes, used)
+  const prepared = await prepareSegment(files, directory, number, copySize).catch(
     async (error: unknown) => {
       await discardPrepared(files, directory, number)
       if (!isFull(error) || !canStay || (await isShared(files, segments.at(-1)!.file))) throw error
@@ -98,6 +98,11 @@ export async function openLog(
     },
   )
   const directFlag = prepared ?? 0
+  const size =
+    prepared === undefined ? Math.max(used, Math.min(presentSize, sizes.largest)) : copySize
+  const content =
+    rewriteLastSegment(found, { cluster, size }) ??
+    encodeHeader({ number, logId, firstSequence: 1, cluster, size })
   // Preallocate first: on a full disk each attempt would otherwise leave one more backup.
   const notices = torn === undefined ? [] : [await backupTornSegment(files, directory, torn)]
   const end = await LogEndFile.open(files, directory)
