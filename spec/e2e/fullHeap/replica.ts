@@ -1,0 +1,139 @@
+// A replica that adds one kind of data until it is refused, and then gets rid of it.
+import { combine, defineMachine, isRaftError, partsOf } from 'rxraft'
+import { coordinate, coordination, enqueue } from 'rxraft/coordination'
+import { replica } from 'rxraft/replica'
+import { Table } from 'rxraft/table'
+import { firstValueFrom, take, toArray } from 'rxjs'
+import { answerCalls } from '../../../tools/rig/calls.ts'
+
+export interface Settings {
+  readonly directory: string
+  readonly discover: readonly string[]
+  readonly listen: string
+}
+
+type Rows = Table<number, object>
+
+const app = defineMachine({
+  initial: Table.empty<number, object>(),
+  commands: {
+    insert: {
+      grows: true,
+      apply: (rows: Rows, { from, added }: { from: number; added: object[] }) => [
+        added.reduce<Rows>((all, row, i) => all.with(from + i, row), rows),
+        undefined,
+      ],
+    },
+    order: {
+      grows: true,
+      apply: (rows: Rows, { number }: { number: number }, context) => [
+        rows,
+        enqueue(context, 'mails', number, { key: textOf(number) }),
+      ],
+    },
+    remove: (rows, { count }: { count: number }) => [
+      [...rows.range({ limit: count })].reduce((all, [key]) => all.without(key), rows),
+      undefined,
+    ],
+  },
+  queries: { size: (rows) => rows.size },
+})
+
+const machine = combine({ app, ...coordination })
+const node = await replica({
+  ...(JSON.parse(process.argv[2]!) as Settings),
+  machine,
+  electionTimeout: [3000, 4500],
+  proposeTimeout: 60_000,
+  queryTimeout: 60_000,
+  handleSignals: true,
+})
+const { app: rows } = partsOf(node, machine)
+const coordinator = coordinate(node, { timeout: 60_000 })
+const mails = coordinator.queue<number>('mails')
+
+const STEP = 250
+
+const textOf = (number: number): string => `customer-${number}@example.com`
+const numbers = (from: number, length = STEP) => Array.from({ length }, (_, i) => from + i)
+const each = (from: number, call: (number: number) => Promise<unknown>) =>
+  Promise.all(numbers(from).map(call))
+
+const narrow = (id: number) => ({ id, email: textOf(id), state: 'open', price: id / 4 })
+const wide = (id: number) =>
+  Object.fromEntries(numbers(0, 24).map((i) => [`field${i}`, i % 3 === 0 ? textOf(id + i) : i]))
+
+/** Each function takes care of `STEP` items. */
+interface Data {
+  add(from: number): Promise<unknown>
+  count(): Promise<number>
+  remove(from: number): Promise<unknown>
+}
+
+const inTable = (rowOf: (id: number) => object): Data => ({
+  add: (from) => rows.apply({ type: 'insert', from, added: numbers(from).map(rowOf) }),
+  count: () => rows.read({ type: 'size' }),
+  remove: () => rows.apply({ type: 'remove', count: STEP }),
+})
+
+const inQueue = (add: Data['add']): Data => ({
+  add,
+  count: async () => (await mails.counts()).waiting,
+  remove: () =>
+    firstValueFrom(mails.work(() => {}, { concurrency: STEP }).pipe(take(STEP), toArray())),
+})
+
+const DATA = {
+  rows: inTable(narrow),
+  'wide rows': inTable(wide),
+  'rows behind a stuck consumer': inTable(narrow),
+  'jobs of add': inQueue((from) => each(from, (n) => mails.add(n, { key: textOf(n) }))),
+  'jobs of addAll': inQueue((from) =>
+    mails.addAll(numbers(from).map((value) => ({ value, once: textOf(value) }))),
+  ),
+  'jobs of enqueue': inQueue((from) => each(from, (n) => rows.apply({ type: 'order', number: n }))),
+  schedules: {
+    add: (from) => each(from, (n) => mails.setSchedule(textOf(n), { every: 1e11 }, n)),
+    count: async () => (await mails.counts()).schedules ?? 0,
+    remove: (from) => each(from, (n) => mails.deleteSchedule(textOf(n))),
+  },
+} satisfies Record<string, Data>
+
+export type Kind = keyof typeof DATA
+
+const refusalOf = (error: unknown) => {
+  if (!isRaftError(error)) throw error
+  const { code, outcome, message } = error
+  return { code, outcome, message }
+}
+
+const functions = {
+  ready: () => node.ready({ timeout: Infinity }).then(() => node.id),
+  memory: () => node.tools.memory()!,
+  voters: async () => (await firstValueFrom(node.members$)).voters,
+  consume: () => void node.consume('stuck', () => new Promise(() => {}), { after: 0 }).subscribe(),
+  /** Stops at a refusal, or after `steps`. Several steps are under way at once, as in a busy application. */
+  async add(kind: Kind, from: number, steps: number) {
+    let [next, added] = [from, 0]
+    let refusal: ReturnType<typeof refusalOf> | undefined
+    const write = async (): Promise<void> => {
+      while (refusal === undefined && next < from + steps * STEP) {
+        await DATA[kind].add((next += STEP) - STEP).then(
+          () => (added += STEP),
+          (error: unknown) => (refusal ??= refusalOf(error)),
+        )
+      }
+    }
+    await Promise.all(numbers(0, 4).map(write))
+    return { next, added, refusal }
+  },
+  count: (kind: Kind) => DATA[kind].count(),
+  async remove(kind: Kind, from: number, steps: number) {
+    for (let step = 0; step < steps; step++) await DATA[kind].remove(from + step * STEP)
+    return from + steps * STEP
+  },
+}
+
+export type Replica = typeof functions
+
+answerCalls(functions)

@@ -1,0 +1,118 @@
+import { expect, it, onTestFinished, vi } from 'vitest'
+import type { Gauge } from '../../../node/memory/gauge.ts'
+import { MemoryWatch, type Reading } from '../../../node/memory/memoryWatch.ts'
+
+const MIB = 2 ** 20
+
+/** In MiB, of a heap of 100 and a container of 1,000. */
+interface Moment {
+  readonly alive: number
+  readonly garbage?: number
+  readonly young?: number
+  readonly buffers?: number
+  readonly applied?: number | undefined
+}
+
+/** Runs a watch beside a process whose memory follows from the second. A collection takes 50 ms. */
+function watching(at: (second: number) => Moment, canRefuse = true) {
+  vi.useFakeTimers()
+  const start = performance.now()
+  const now = () => ({ garbage: 0, young: 0, buffers: 0, applied: 0, ...at(second()) })
+  const second = () => (performance.now() - start) / 1000
+  const collections = { eager: 0, lazy: 0 }
+  let collectedAt = -1
+  const gauge: Gauge = {
+    limits: { heap: 100 * MIB, container: 1000 * MIB },
+    read() {
+      const { alive, garbage, young, buffers } = now()
+      const heap = (alive + (second() === collectedAt ? 0 : garbage)) * MIB
+      return { heap, young: young * MIB, container: heap + buffers * MIB }
+    },
+    async collect(when) {
+      collections[when]++
+      await new Promise((done) => setTimeout(done, when === 'eager' ? 50 : 1000))
+      collectedAt = second()
+    },
+  }
+  const watch = new MemoryWatch(gauge, {
+    applied: () => now().applied,
+    bytesAfter: (index) => 1000 * ((now().applied ?? 0) - index),
+    canRefuse: () => canRefuse,
+  })
+  const readings: (Reading & { readonly second: number })[] = []
+  const running = watch.reading$.subscribe((it) => readings.push({ ...it, second: second() }))
+  onTestFinished(() => (running.unsubscribe(), void vi.useRealTimers()))
+  const pass = (seconds: number) => vi.advanceTimersByTimeAsync(1000 * seconds)
+  return { watch, readings, collections, pass, running }
+}
+
+const busy = (second: number) => Math.floor(100 * second)
+
+it.each<[string, (second: number) => Moment, 'calm' | 'high' | 'full']>([
+  ['a small state', () => ({ alive: 30, garbage: 30 }), 'calm'],
+  ['garbage up to the limit', () => ({ alive: 60, garbage: 35 }), 'calm'],
+  ['a peak of 3 s', (s) => ({ alive: s > 2 && s < 5 ? 93 : 40, applied: busy(s) }), 'calm'],
+  ['a slope without commands', (s) => ({ alive: s < 4 ? 70 + 6 * s : 40 }), 'calm'],
+  ['a restore', () => ({ alive: 95, applied: undefined }), 'calm'],
+  ['a steady 87 %', (s) => ({ alive: 87, garbage: 8, applied: busy(s) }), 'high'],
+  ['a steady 89 %', () => ({ alive: 89 }), 'full'],
+  ['buffers that fill the container', () => ({ alive: 20, buffers: 900 }), 'full'],
+])('a server with %s is at worst as expected', async (_, at, worst) => {
+  const { readings, pass } = watching(at)
+  await pass(20)
+  const has = (flag: 'isHigh' | 'isFull') => readings.some((it) => it[flag])
+  expect(has('isFull') ? 'full' : has('isHigh') ? 'high' : 'calm').toBe(worst)
+})
+
+it('a server with room asks for no collection, and looks once a second', async () => {
+  const { collections, readings, pass } = watching((s) => ({ alive: 1, applied: busy(s) }))
+  await pass(20)
+  expect(collections).toEqual({ eager: 0, lazy: 0 })
+  expect(readings.length).toBeLessThan(60)
+})
+
+it('a state that commands fill is high and then full, without a wait for a peak to pass', async () => {
+  const { readings, pass } = watching((s) => ({ alive: 60 + 5 * s, applied: busy(s) }))
+  await pass(8)
+  expect(readings.find((it) => it.isHigh)).toMatchObject({ isFull: false, kind: 'heap' })
+  expect(readings.find((it) => it.isFull)!.used / MIB).toBeLessThan(91)
+})
+
+it('a full server has room within two seconds of a delete, but not at the limit itself', async () => {
+  const alive = (s: number) => (s < 10 ? 90 : s < 20 ? 87 : 80)
+  const { readings, pass } = watching((s) => ({ alive: alive(s), garbage: 92 - alive(s) }))
+  await pass(30)
+  expect(Math.floor(readings.findLast((it) => it.isFull)!.second / 2)).toBe(10)
+})
+
+it('a server that has nothing to refuse is full only where 0.7 could not restart', async () => {
+  const { readings, pass } = watching((s) => ({ alive: s < 20 ? 96 : 98 }), false)
+  await pass(30)
+  expect(readings.find((it) => it.isFull)!.second).toBeGreaterThan(20)
+})
+
+it('young objects count as far as entries can have made them', async () => {
+  const { watch, pass } = watching((s) => ({ alive: 40, young: 16, applied: s < 1 ? 0 : 5000 }))
+  await pass(0.9)
+  expect(watch.latest.used).toBe(40 * MIB)
+  await pass(1)
+  expect(watch.latest.used).toBe(56 * MIB)
+})
+
+it('a measurement waits for a collection only if the garbage is in the way', async () => {
+  const { watch, pass } = watching(() => ({ alive: 40, garbage: 20 }))
+  const rooms: number[] = []
+  for (const wanted of [10, 30])
+    watch.measure(wanted * MIB).subscribe(({ room }) => rooms.push(room / MIB))
+  expect(rooms).toEqual([28])
+  await pass(1)
+  expect(rooms).toEqual([28, 48])
+})
+
+it('a watch leaves no timer behind', async () => {
+  const { running, pass } = watching(() => ({ alive: 95 }))
+  await pass(0.01)
+  running.unsubscribe()
+  await pass(0.1)
+  expect(vi.getTimerCount()).toBe(0)
+})

@@ -1,0 +1,226 @@
+import { BehaviorSubject, firstValueFrom, lastValueFrom, of, take } from 'rxjs'
+import { combine, defineMachine, defineUpgrade, NoSpace, raft } from 'rxraft'
+import type { RaftNode, Status } from 'rxraft'
+import { connect } from 'rxraft/client'
+import { serveClients } from 'rxraft/client/server'
+import { coordinate, coordination } from 'rxraft/coordination'
+import { propose } from 'rxraft/operators'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { eventually } from '../../../tools/rig/eventually.ts'
+import { freePort } from '../../../tools/rig/ports.ts'
+import { released } from '../../../tools/rig/released.ts'
+import { pretendHeap } from '../../support/pretendedHeap.ts'
+import { VirtualCluster } from '../../support/virtualCluster.ts'
+
+type Node = RaftNode<unknown, unknown, unknown, unknown>
+
+const counter = defineMachine({
+  initial: 0,
+  commands: {
+    put: { grows: true, apply: (count) => [count + 1, count + 1] },
+    remove: (count) => [count - 1, count - 1],
+  },
+  queries: { count: (count) => count },
+})
+const PUT = { type: 'put' }
+const REMOVE = { type: 'remove' }
+
+const refusalOf = (id: string) => ({
+  code: 'no-space',
+  outcome: 'none',
+  retryable: false,
+  message: expect.stringMatching(`^${id} is full.*: delete data`) as string,
+})
+
+describe('while the application of a voter reports that it is full', () => {
+  async function cluster(machine: object = counter, more = {}) {
+    const servers = new VirtualCluster<unknown, unknown, unknown, unknown, unknown>()
+    onTestFinished(servers.stop)
+    const full$ = new BehaviorSubject(false)
+    for (const [i, id] of [...'abc'].entries()) {
+      const own = { random: () => 0.4 * i, forward: true, ...(id === 'c' && { full$ }) }
+      servers.restart(id, { members: [...'abc'], machine, ...own, ...more } as never)
+    }
+    await servers.advance(3000, 50)
+    const report = async (isFull: boolean) => (full$.next(isFull), servers.advance(10))
+    const apply = (id: string, command: unknown) => servers.settle(servers.node(id).apply(command))
+    return { servers, report, apply }
+  }
+
+  const WAYS: Record<string, (node: Node, command: unknown) => Promise<unknown>> = {
+    apply: (node, command) => node.apply(command),
+    propose: (node, command) => lastValueFrom(node.propose(command)),
+    'the operator': (node, command) => lastValueFrom(of(command).pipe(propose(node))),
+    submit: (node, command) =>
+      new Promise((applied, failed) => node.submit(command, { applied, failed })),
+  }
+
+  it.each(Object.entries(WAYS))('%s refuses only what grows, on each server', async (_, send) => {
+    const { servers, report, apply } = await cluster()
+    await report(true)
+    for (const id of 'abc') {
+      await expect(servers.settle(send(servers.node(id), PUT))).rejects.toMatchObject(
+        refusalOf('c'),
+      )
+      await servers.settle(send(servers.node(id), REMOVE))
+    }
+    await report(false)
+    expect(await apply('b', PUT)).toBe(-2)
+  })
+
+  const upgraded = defineUpgrade(counter, {
+    version: 1,
+    upgrade: (count) => count,
+    commands: { put: (count) => [count + 1, 0], remove: (count) => [count - 1, 0] },
+    queries: { count: (count) => count },
+  })
+
+  it.each([
+    ['a part', combine({ counter }), ['counter', PUT]],
+    ['the main part', combine({ counter, ...coordination }, { main: 'counter' }), PUT],
+    ['a part of a part', combine({ inner: combine({ counter }) }), ['inner', ['counter', PUT]]],
+    ['an upgraded machine', upgraded, PUT],
+  ])('`grows` holds in %s', async (_, machine, command) => {
+    const { report, apply } = await cluster(machine)
+    await report(true)
+    await expect(apply('a', command)).rejects.toMatchObject(refusalOf('c'))
+  })
+
+  it('jobs are added, as in 0.7', async () => {
+    const { servers, report } = await cluster(combine({ counter, ...coordination }))
+    await report(true)
+    const mails = coordinate(servers.node('b') as never).queue('mails')
+    expect(await servers.settle(mails.add('hello'))).toBe(1)
+  })
+
+  it('a follower that cannot reach it hears it from the leader, and names it in its status', async () => {
+    const { servers, report, apply } = await cluster()
+    servers.partition([
+      ['a', 'b'],
+      ['a', 'c'],
+    ])
+    await report(true)
+    await servers.advance(10_000, 500)
+    await expect(apply('b', PUT)).rejects.toMatchObject(refusalOf('c'))
+    const { full }: Status = await firstValueFrom(servers.node('b').status$)
+    expect(full).toEqual(['c'])
+  })
+
+  it('the refusals outlast an election, and end seconds after its crash', async () => {
+    const { servers, report, apply } = await cluster()
+    await report(true)
+    await servers.settle(lastValueFrom(servers.node('a').transfer('b')))
+    await expect(apply('b', PUT)).rejects.toMatchObject(refusalOf('c'))
+    servers.crash('c')
+    await servers.advance(3100, 100)
+    expect(await apply('b', PUT)).toBe(1)
+    expect((await firstValueFrom(servers.node('a').status$)).full).toEqual([])
+  })
+
+  it('a witness makes nobody refuse', async () => {
+    const { report, apply } = await cluster(counter, { witnesses: ['c'] })
+    await report(true)
+    expect(await apply('a', PUT)).toBe(1)
+  })
+})
+
+describe('a server whose heap fills', () => {
+  /** Each applied `put` takes `each` MiB. */
+  async function server(each = 0) {
+    const heap = { own: 30, puts: 0 }
+    pretendHeap(() => heap.own + each * heap.puts)
+    const machine = combine({ counter, ...coordination }, { main: 'counter' })
+    const node = raft({ id: 'a', machine, heartbeat: 5, electionTimeout: [10, 20], log: false })
+    node.select((state) => state.counter).subscribe((count) => (heap.puts = count))
+    const running = node.connect()
+    onTestFinished(() => running.unsubscribe())
+    await node.ready()
+    const fill = () =>
+      eventually(async () => {
+        heap.own = Math.max(88, heap.own + 1)
+        await node.apply({ type: 'remove' })
+        return node.tools.memory()!.isFull
+      })
+    return { node, heap, fill }
+  }
+
+  it('refuses what adds to coordination, and nothing else', async () => {
+    const { node, heap, fill } = await server()
+    const coordinator = coordinate(node)
+    const mails = coordinator.queue<string>('mails')
+    const flag = coordinator.shared('flag', '')
+    const HOURLY = { every: 3_600_000 }
+    await mails.addAll([{ value: 'a' }, { value: 'b' }])
+    await Promise.all([mails.setSchedule('old', HOURLY, 'x'), flag.set('long')])
+    await fill()
+    const refused = {
+      add: () => mails.add('c'),
+      addAll: () => mails.addAll([{ value: 'c' }]),
+      'a new schedule': () => mails.setSchedule('new', HOURLY, 'x'),
+      runSchedule: () => mails.runSchedule('old'),
+      'a new value': () => coordinator.shared('new', '').set('x'),
+      'a longer value': () => flag.set('longer'),
+    }
+    for (const [name, call] of Object.entries(refused))
+      await expect(call(), name).rejects.toMatchObject(refusalOf('a'))
+    await mails.setSchedule('old', HOURLY, 'x')
+    await flag.set('less')
+    await lastValueFrom(mails.work(() => 'sent').pipe(take(2)))
+    expect(await mails.deleteSchedule('old')).toBe(true)
+    heap.own = 50
+    await eventually(() => mails.add('c').catch(() => undefined))
+  })
+
+  it('tells a client with the class and the remedy, and a client of 0.7 does not repeat the command', async () => {
+    const { node, fill } = await server()
+    const listen = `127.0.0.1:${await freePort()}`
+    const serving = serveClients(node, { listen }).subscribe()
+    onTestFinished(() => serving.unsubscribe())
+    await fill()
+    const old = (await import(await released('adapters/client.ts', '0.7'))) as {
+      connect: typeof connect
+    }
+    const [own, ofOld] = await Promise.all(
+      [connect, old.connect].map(async (connectTo) => {
+        const client = connectTo({ servers: [listen], timeout: 45_000 })
+        onTestFinished(() => client.close())
+        const [put, remove] = await Promise.allSettled([client.apply(PUT), client.apply(REMOVE)])
+        expect(remove.status).toBe('fulfilled')
+        return (put as PromiseRejectedResult).reason as unknown
+      }),
+    )
+    expect(own).toBeInstanceOf(NoSpace)
+    expect(own).toMatchObject(refusalOf('a'))
+    expect(ofOld).toMatchObject({ ...refusalOf('a'), code: 'server-error', kind: 'over-limit' })
+  })
+
+  it('lets no burst into the log that its heap could not apply, and keeps the order', async () => {
+    const { node, heap } = await server(0.02)
+    const put = { type: 'put', text: 'x'.repeat(10_000) } as const
+    heap.own = 70
+    await eventually(() => node.tools.memory()!.used > 60 * 2 ** 20)
+    const results = await Promise.allSettled(Array.from({ length: 2000 }, () => node.apply(put)))
+    const applied = results.flatMap((it) => (it.status === 'fulfilled' ? [it.value] : []))
+    expect(applied).toEqual(applied.map((_, i) => i + 1))
+    expect(70 + 0.02 * applied.length).toBeGreaterThan(88)
+    expect(70 + 0.02 * applied.length).toBeLessThan(92)
+    expect(results.at(-1)).toMatchObject({ reason: refusalOf('a') })
+  })
+
+  it('refuses one command that would not fit, while smaller ones pass', async () => {
+    const { node, heap } = await server()
+    heap.own = 87.5
+    await eventually(() => node.tools.memory()!.used > 80 * 2 ** 20)
+    const large = { type: 'put', rows: Array.from({ length: 200_000 }, () => ({})) } as const
+    await expect(node.apply(large)).rejects.toThrow(/no room in its heap for a command/)
+    expect(await node.apply({ type: 'put' })).toBe(1)
+  })
+
+  it('ends the commands that wait for a measurement when it stops', async () => {
+    const { node } = await server()
+    const put = { type: 'put', text: 'x'.repeat(500_000) } as const
+    const calls = Promise.allSettled(Array.from({ length: 60 }, () => node.apply(put)))
+    node.connect().unsubscribe()
+    expect((await calls).at(-1)).toMatchObject({ reason: { code: 'stopped', outcome: 'none' } })
+  })
+})

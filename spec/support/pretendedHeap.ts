@@ -1,0 +1,19 @@
+import v8 from 'node:v8'
+import vm from 'node:vm'
+import { setImmediate } from 'node:timers/promises'
+import { onTestFinished, vi } from 'vitest'
+
+const MIB = 2 ** 20
+
+/** Nodes that start in this test see a heap of 100 MiB, of which `alive()` are in use. `spec/e2e/fullHeap` has real ones. */
+export function pretendHeap(alive: () => number): void {
+  const [space] = v8.getHeapSpaceStatistics().filter((it) => it.space_name === 'old_space')
+  vi.stubEnv('NODE_OPTIONS', '--max-old-space-size=100')
+  const spies = [
+    vi
+      .spyOn(v8, 'getHeapSpaceStatistics')
+      .mockImplementation(() => [{ ...space!, space_used_size: alive() * MIB }]),
+    vi.spyOn(vm, 'measureMemory').mockImplementation(() => setImmediate({} as never)),
+  ]
+  onTestFinished(() => (vi.unstubAllEnvs(), spies.forEach((spy) => spy.mockRestore())))
+}
