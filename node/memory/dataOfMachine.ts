@@ -6,9 +6,6 @@ import type { MachineDriver } from '../machines/driver.ts'
 /** A row's place in its table, or a job that the command enqueues. */
 const ENTRY_BYTES = 1024
 
-/** From this share of the heap on, the data of services is part of why a server is full. */
-const NOTABLE_SHARE = 1 / 32
-
 /** What the commands of a machine add to its state. */
 export class DataOfMachine {
   #rules: CommandRules | undefined
@@ -45,8 +42,9 @@ export class DataOfMachine {
     }
   }
 
-  canRefuse(heap: number): boolean {
-    const held = this.machine.growth?.heldIn(this.driver.reducer?.view().state) ?? 0
-    return this.declares || held >= NOTABLE_SHARE * heap
+  /** Whether commands are declared with `grows`, or the services hold these bytes. */
+  canRefuse(bytes: number): boolean {
+    const { growth } = this.machine
+    return this.declares || (growth?.heldIn(this.driver.reducer!.view().state) ?? 0) >= bytes
   }
 }

@@ -4,11 +4,15 @@ import type { MemoryUsage } from '../../lib/types/toolTypes.ts'
 import type { Gauge, Sizes, Usage } from './gauge.ts'
 import { BELOW, markAfter, RELEASE } from './mark.ts'
 
-/** The shares of a limit from which a server warns, and is full: see docs/internals/memory.md. */
+/** From this share of a limit on, a server warns. */
 const HIGH = 0.7
-const FULL = 0.88
 /** V8 gives up about here. */
 export const LAST = 0.97
+/** What the commands under way and a restart need in a small heap: see docs/internals/memory.md. */
+const RESERVE = 9 * 2 ** 20
+
+/** The share of its limits from which a server is full. */
+const fullLevel = (heap: number): number => Math.max(0.75, Math.min(0.9, 1 - RESERVE / heap))
 
 /** Bytes a millisecond: more than commands can add. */
 const MAX_GROWTH = 200_000
@@ -20,8 +24,8 @@ export interface Watched {
   /** `undefined` while the server restores its state, when a collection could only harm. */
   applied(): Index | undefined
   bytesAfter(index: Index): number
-  /** Whether the gate could refuse what fills a heap of this size. */
-  canRefuse(heap: number): boolean
+  /** Whether the gate could refuse the kind of data of which the state has these bytes. */
+  canRefuse(bytes: number): boolean
 }
 
 export interface Reading extends MemoryUsage {
@@ -39,7 +43,7 @@ export class MemoryWatch {
   readonly #collected$ = new Subject<Reading>()
   #latest: Reading
   /** The share of the limits at which this server is full. */
-  #level = FULL
+  #level: number
   #high = BELOW
   #full = BELOW
   /** The heap after the last collection, or else at the start. */
@@ -53,6 +57,7 @@ export class MemoryWatch {
     private readonly server: Watched,
   ) {
     const usage = gauge.read()
+    this.#level = fullLevel(gauge.limits.heap)
     this.#alive = { heap: usage.heap, applied: 0 }
     this.#latest = this.#reading(usage, 0)
   }
@@ -128,8 +133,11 @@ export class MemoryWatch {
     this.#alive = { heap: usage.heap, applied }
     const share = this.#shareOf(usage)
     // A refusal that cannot help would only end a program that can run.
-    if (share >= HIGH && !this.#full.isPassed)
-      this.#level = this.server.canRefuse(this.gauge.limits.heap) ? FULL : LAST
+    if (share >= HIGH && !this.#full.isPassed) {
+      const { heap } = this.gauge.limits
+      const level = fullLevel(heap)
+      this.#level = this.server.canRefuse((LAST - level) * heap) ? level : LAST
+    }
     const alive = (level: number) => ({ share: share / level, at: now(), applied })
     this.#high = markAfter(this.#high, alive(HIGH))
     this.#full = markAfter(this.#full, alive(this.#level))

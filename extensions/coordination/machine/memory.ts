@@ -34,8 +34,6 @@ const BTree = (sortedBtree as { default?: typeof sortedBtree }).default ?? sorte
 const ROWS_PER_PIECE = 64
 /** A piece ends after this many bytes of values. Encoding takes several times its size, which a full server lacks. */
 const BYTES_PER_PIECE = 64 * 1024
-/** Roughly the heap of a row or of its place in an index. */
-const INDEX_BYTES = 300
 
 function compareKeys(a: Key, b: Key): number {
   const length = Math.min(a.length, b.length)
@@ -157,11 +155,11 @@ export class CoordinationState {
   }
 }
 
+const usesOf = ({ tables }: CoordinationState) =>
+  memoryUses(tables, (name) => (tables[name] as MemoryTable).size)
+
 // Outside the class, whose type is public.
-Object.defineProperty(CoordinationState.prototype, MEMORY_USES, {
-  value: ({ tables }: CoordinationState) =>
-    memoryUses(tables, (name) => (tables[name] as MemoryTable).size),
-})
+Object.defineProperty(CoordinationState.prototype, MEMORY_USES, { value: usesOf })
 
 type Piece = readonly [table: TableName, rows: readonly (readonly [Key, unknown])[]]
 
@@ -189,8 +187,7 @@ function* piecesOf({ tables }: CoordinationState): Generator<Piece> {
 /** Tells the gate of a node which commands a full cluster refuses. */
 const growth: Growth<CoordinationState, Command> = {
   addedBy: ({ tables }, command) => addedBy(tables, command),
-  heldIn: ({ tables }) =>
-    TABLE_NAMES.reduce((sum, name) => sum + INDEX_BYTES * (tables[name] as MemoryTable).size, 0),
+  heldIn: (state) => usesOf(state).reduce((sum, { bytes }) => sum + bytes, 0),
 }
 
 const machine = {

@@ -40,9 +40,11 @@ type Watch = Pick<MemoryWatch, 'latest' | 'measure'>
 /** All servers admit commands at once, and a command may add more than its estimate. */
 const SHARE_OF_ROOM = 1 / 4
 /** Without this much, writes would only creep up to the limit. */
-const LEAST_CREDIT = 512 * 1024
+const LEAST_CREDIT = 256 * 1024
 /** A voter that lags does not hold up the others for longer. */
 const PEER_WAIT: Millis = 500
+/** A voter with less room than this may be collecting its garbage, and could not take several credits more. */
+const NEARLY_FULL = { bytes: 16 * LEAST_CREDIT, wait: 5000 }
 
 const creditOf = (room: number): number => Math.max(LEAST_CREDIT, SHARE_OF_ROOM * room)
 
@@ -135,7 +137,8 @@ export class SpaceCheck {
         applied >= appliedIndex ||
         creditOf(free) > 2 * this.#charged
       const known$ = core.state$.pipe(first(() => this.#rooms().every(isKnown)))
-      return race(known$, timer(PEER_WAIT, settings.scheduler))
+      const isAtRisk = this.#rooms().some((it) => !isKnown(it) && it.free < NEARLY_FULL.bytes)
+      return race(known$, timer(isAtRisk ? NEARLY_FULL.wait : PEER_WAIT, settings.scheduler))
     })
   }
 }

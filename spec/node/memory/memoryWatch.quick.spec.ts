@@ -54,8 +54,8 @@ it.each<[string, (second: number) => Moment, 'calm' | 'high' | 'full']>([
   ['a peak of 3 s', (s) => ({ alive: s > 2 && s < 5 ? 93 : 40, applied: busy(s) }), 'calm'],
   ['a slope without commands', (s) => ({ alive: s < 4 ? 70 + 6 * s : 40 }), 'calm'],
   ['a restore', () => ({ alive: 95, applied: undefined }), 'calm'],
-  ['a steady 87 %', (s) => ({ alive: 87, garbage: 8, applied: busy(s) }), 'high'],
-  ['a steady 89 %', () => ({ alive: 89 }), 'full'],
+  ['a steady 89 %', (s) => ({ alive: 89, garbage: 8, applied: busy(s) }), 'high'],
+  ['a steady 91 %', () => ({ alive: 91 }), 'full'],
   ['buffers that fill the container', () => ({ alive: 20, buffers: 900 }), 'full'],
 ])('a server with %s is at worst as expected', async (_, at, worst) => {
   const { readings, pass } = watching(at)
@@ -75,11 +75,11 @@ it('a state that commands fill is high and then full, without a wait for a peak 
   const { readings, pass } = watching((s) => ({ alive: 60 + 5 * s, applied: busy(s) }))
   await pass(8)
   expect(readings.find((it) => it.isHigh)).toMatchObject({ isFull: false, kind: 'heap' })
-  expect(readings.find((it) => it.isFull)!.used / MIB).toBeLessThan(91)
+  expect(readings.find((it) => it.isFull)!.used / MIB).toBeLessThan(93)
 })
 
 it('a full server has room within two seconds of a delete, but not at the limit itself', async () => {
-  const alive = (s: number) => (s < 10 ? 90 : s < 20 ? 87 : 80)
+  const alive = (s: number) => (s < 10 ? 91 : s < 20 ? 89 : 80)
   const { readings, pass } = watching((s) => ({ alive: alive(s), garbage: 92 - alive(s) }))
   await pass(30)
   expect(Math.floor(readings.findLast((it) => it.isFull)!.second / 2)).toBe(10)
@@ -102,11 +102,11 @@ it('young objects count as far as entries can have made them', async () => {
 it('a measurement waits for a collection only if the garbage is in the way', async () => {
   const { watch, pass } = watching(() => ({ alive: 40, garbage: 20 }))
   const rooms: number[] = []
-  for (const wanted of [10, 30])
+  for (const wanted of [10, 40])
     watch.measure(wanted * MIB).subscribe(({ room }) => rooms.push(room / MIB))
-  expect(rooms).toEqual([28])
+  expect(rooms).toEqual([30])
   await pass(1)
-  expect(rooms).toEqual([28, 48])
+  expect(rooms).toEqual([30, 50])
 })
 
 it('a watch leaves no timer behind', async () => {

@@ -1,10 +1,11 @@
-import { BehaviorSubject, firstValueFrom, lastValueFrom, of, take } from 'rxjs'
+import { BehaviorSubject, filter, firstValueFrom, lastValueFrom, of, take } from 'rxjs'
 import { combine, defineMachine, defineUpgrade, NoSpace, raft } from 'rxraft'
 import type { RaftNode, Status } from 'rxraft'
 import { connect } from 'rxraft/client'
 import { serveClients } from 'rxraft/client/server'
 import { coordinate, coordination } from 'rxraft/coordination'
 import { propose } from 'rxraft/operators'
+import type { NetworkOptions } from 'rxraft/transport/memory'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { freePort } from '../../../tools/rig/ports.ts'
@@ -33,8 +34,8 @@ const refusalOf = (id: string) => ({
 })
 
 describe('while the application of a voter reports that it is full', () => {
-  async function cluster(machine: object = counter, more = {}) {
-    const servers = new VirtualCluster<unknown, unknown, unknown, unknown, unknown>()
+  async function cluster(machine: object = counter, more = {}, links: NetworkOptions = {}) {
+    const servers = new VirtualCluster<unknown, unknown, unknown, unknown, unknown>(links)
     onTestFinished(servers.stop)
     const full$ = new BehaviorSubject(false)
     for (const [i, id] of [...'abc'].entries()) {
@@ -94,11 +95,8 @@ describe('while the application of a voter reports that it is full', () => {
   })
 
   it('a follower that cannot reach it hears it from the leader, and names it in its status', async () => {
-    const { servers, report, apply } = await cluster()
-    servers.partition([
-      ['a', 'b'],
-      ['a', 'c'],
-    ])
+    const link = (from: string, to: string) => filter<never>(() => from === 'a' || to === 'a')
+    const { servers, report, apply } = await cluster(counter, {}, { link } as NetworkOptions)
     await report(true)
     await servers.advance(10_000, 500)
     await expect(apply('b', PUT)).rejects.toMatchObject(refusalOf('c'))
@@ -137,7 +135,7 @@ describe('a server whose heap fills', () => {
     await node.ready()
     const fill = () =>
       eventually(async () => {
-        heap.own = Math.max(88, heap.own + 1)
+        heap.own = Math.max(90, heap.own + 1)
         await node.apply({ type: 'remove' })
         return node.tools.memory()!.isFull
       })
@@ -174,7 +172,7 @@ describe('a server whose heap fills', () => {
   it('tells a client with the class and the remedy, and a client of 0.7 does not repeat the command', async () => {
     const { node, fill } = await server()
     const listen = `127.0.0.1:${await freePort()}`
-    const serving = serveClients(node, { listen }).subscribe()
+    const serving = serveClients(node, { listen, cluster: 'shop' }).subscribe()
     onTestFinished(() => serving.unsubscribe())
     await fill()
     const old = (await import(await released('adapters/client.ts', '0.7'))) as {
@@ -182,7 +180,7 @@ describe('a server whose heap fills', () => {
     }
     const [own, ofOld] = await Promise.all(
       [connect, old.connect].map(async (connectTo) => {
-        const client = connectTo({ servers: [listen], timeout: 45_000 })
+        const client = connectTo({ servers: [listen], cluster: 'shop', timeout: 45_000 })
         onTestFinished(() => client.close())
         const [put, remove] = await Promise.allSettled([client.apply(PUT), client.apply(REMOVE)])
         expect(remove.status).toBe('fulfilled')
@@ -202,14 +200,14 @@ describe('a server whose heap fills', () => {
     const results = await Promise.allSettled(Array.from({ length: 2000 }, () => node.apply(put)))
     const applied = results.flatMap((it) => (it.status === 'fulfilled' ? [it.value] : []))
     expect(applied).toEqual(applied.map((_, i) => i + 1))
-    expect(70 + 0.02 * applied.length).toBeGreaterThan(88)
-    expect(70 + 0.02 * applied.length).toBeLessThan(92)
+    expect(70 + 0.02 * applied.length).toBeGreaterThan(90)
+    expect(70 + 0.02 * applied.length).toBeLessThan(94)
     expect(results.at(-1)).toMatchObject({ reason: refusalOf('a') })
   })
 
   it('refuses one command that would not fit, while smaller ones pass', async () => {
     const { node, heap } = await server()
-    heap.own = 87.5
+    heap.own = 89.5
     await eventually(() => node.tools.memory()!.used > 80 * 2 ** 20)
     const large = { type: 'put', rows: Array.from({ length: 200_000 }, () => ({})) } as const
     await expect(node.apply(large)).rejects.toThrow(/no room in its heap for a command/)

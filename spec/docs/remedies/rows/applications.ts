@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { runInNewContext } from 'node:vm'
 import { MessageChannel } from 'node:worker_threads'
 import { filter, firstValueFrom, Subject } from 'rxjs'
-import type { MembershipChange, Notice } from 'rxraft'
+import { defineMachine, raft, type MembershipChange, type Notice } from 'rxraft'
 import { admin } from 'rxraft/admin'
 import { replica } from 'rxraft/replica'
 import { memory } from 'rxraft/storage/memory'
@@ -16,7 +16,8 @@ import { ask } from '../../../kv/support.ts'
 import { kept, newDirectory, places } from '../../../extensions/replica/support.ts'
 import { eventually } from '../../../../tools/rig/eventually.ts'
 import { filling } from '../../../../tools/sim/filling.ts'
-import { copy, gotNotice, type Remedy } from '../remedy.ts'
+import { pretendHeap } from '../../../support/pretendedHeap.ts'
+import { copy, gotError, gotNotice, outcomeOf, type Remedy } from '../remedy.ts'
 import { buggy, running, Servers, sum } from '../servers.ts'
 import { headline, refusal, success, typed } from '../stores.ts'
 import { fallBehind, FORGETFUL, mailing, pause } from './consumers.ts'
@@ -54,6 +55,34 @@ const BLOCKED = 'Working. … blocked.'
 const ALONE = 'Healthy. This is the only server.'
 
 export const applications: Remedy[] = [
+  {
+    title: 'a server that is short of memory takes rows again when some are deleted',
+    advice: {
+      'notice memory-high': 'Delete data',
+      'notice memory-full': ['Delete data', 'the largest is'],
+    },
+    async follow() {
+      let rows = 0
+      pretendHeap(() => 60 + rows)
+      const machine = defineMachine({
+        initial: [] as string[],
+        commands: {
+          add: { grows: true, apply: (all) => [[...all, 'x'.repeat(2 ** 20)], all.length + 1] },
+          clear: () => [[], 0],
+        },
+      })
+      const notices: Notice[] = []
+      const node = raft({ id: 'a', machine, log: (notice) => notices.push(notice) })
+      const running = node.connect()
+      onTestFinished(() => running.unsubscribe())
+      const add = () => outcomeOf(async () => (rows = await node.apply({ type: 'add' })))
+      const refusal = await eventually(() => add().then((it) => it instanceof Error && it))
+      gotError('no-space', refusal)
+      notices.forEach(gotNotice)
+      rows = await node.apply({ type: 'clear' })
+      await eventually(async () => (await add()) === 1)
+    },
+  },
   {
     title: 'a server that differs serves again after `rxraft compare` and `rxraft repair`',
     advice: {
