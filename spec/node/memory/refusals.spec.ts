@@ -189,7 +189,7 @@ describe('a server whose heap fills', () => {
     )
     expect(own).toBeInstanceOf(NoSpace)
     expect(own).toMatchObject(refusalOf('a'))
-    expect(ofOld).toMatchObject({ ...refusalOf('a'), code: 'server-error', kind: 'over-limit' })
+    expect(ofOld).toMatchObject({ ...refusalOf('a'), code: 'failed', kind: 'over-limit' })
   })
 
   it('lets no burst into the log that its heap could not apply, and keeps the order', async () => {
