@@ -19,6 +19,7 @@ import {
   type Observable,
   type SchedulerLike,
 } from 'rxjs'
+import { hasBatch } from '../lib/protocol/log.ts'
 import { isNote, readNote, sendNote } from '../lib/protocol/notes.ts'
 import { SecondCluster, UnknownMembers } from '../lib/protocol/errors.ts'
 import type { Event } from '../lib/protocol/events.ts'
@@ -115,8 +116,7 @@ function unknownToEarlierLog({ config, members, cluster }: State): readonly Node
 }
 
 const hasCommands = ({ log }: State): boolean =>
-  log.base.index > 0 ||
-  log.batches.some(({ kind }, i) => i < log.length && kind !== 'noop' && kind !== 'members')
+  log.base.index > 0 || hasBatch(log, ({ kind }) => kind !== 'noop' && kind !== 'members')
 
 /** Returns the warning that still holds. Throws once this server has begun a cluster that counts on its sender. */
 function heed(before: Envelope | undefined, { events, state }: Step): Envelope | undefined {

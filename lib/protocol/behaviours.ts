@@ -75,6 +75,8 @@ const BEHAVIOURS = {
   levelInStatus: 'hasAllBehaviours',
   /** A consumer begins to search for a deadly commit after the first death, so that the search costs fewer round trips. */
   narrowingSearch: 'hasAllBehaviours',
+  /** The state machine gets a long backlog in several steps, as it reports its progress. */
+  backlogInSteps: 'hasAllBehaviours',
 } as const satisfies Record<string, keyof Switches>
 
 /** The only reader of these settings, so that the record above is complete. ESLint checks that. */

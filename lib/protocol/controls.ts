@@ -1,14 +1,13 @@
-import { pack, type Batch } from './batch.ts'
+import { pack } from './batch.ts'
 import { encodeBarrier } from './entries/barriers.ts'
 import { encodeCheck, isCheck } from './entries/checks.ts'
 import { isBootstrapping } from './identity.ts'
 import { appendProposal, defersProposals, propose } from './leader.ts'
-import { read } from './log.ts'
+import { hasBatch } from './log.ts'
 import { encodeMark } from './entries/marks.ts'
 import { sendNote, type Note, type UpgradeRequest } from './notes.ts'
 import { leaderOf } from './state.ts'
 import { update, type Turn } from './turn.ts'
-import type { Index } from './types.ts'
 import { maySeal } from './seal.ts'
 import { encodeSeal, encodeUpgrade, isUpgradeTo } from './entries/upgrades.ts'
 
@@ -33,7 +32,7 @@ export function appendControl(turn: Turn, control: Control): Turn {
     case 'barrier':
       return append(turn, encodeBarrier(control.ticket))
     case 'check':
-      if (batchesSince(turn, control.after).some(isCheck)) return turn
+      if (hasBatch(turn.state.log, isCheck, control.after + 1)) return turn
       // The leader's own proposals may wait for this entry, so they do not count as its load.
       return append(turn, encodeCheck(), { ...role, earlyProposals: [] })
     case 'mark':
@@ -69,8 +68,5 @@ function mayUpgrade(turn: Turn, { term, version, after }: UpgradeRequest): boole
   // Older code may have no clock, so the upgrade would lack its time.
   if (term !== state.term || defersProposals(state) || version > (config.machineVersion ?? 0))
     return false
-  return !batchesSince(turn, after).some((batch) => isUpgradeTo(batch, version))
+  return !hasBatch(state.log, (batch) => isUpgradeTo(batch, version), after + 1)
 }
-
-const batchesSince = ({ state: { log } }: Turn, after: Index): readonly Batch[] =>
-  read(log, Math.max(after, log.base.index) + 1, log.lastIndex)

@@ -1,6 +1,6 @@
 import { noop, type Batch } from './batch.ts'
 import { OutsideCluster, UnknownMembers, WrongServer } from './errors.ts'
-import { append, emptyLog } from './log.ts'
+import { append, emptyLog, filterBatches } from './log.ts'
 import { serversOf } from './members.ts'
 import type { Envelope, Message } from './messages.ts'
 import { namingEntry, namingIn } from './entries/naming.ts'
@@ -255,7 +255,8 @@ export function loadIdentity(turn: Turn, { identity: saved }: Pick<Loaded, 'iden
     cluster: { identity: { id, isConfirmed }, initialMembers },
     disk: { hasOwner },
   })
-  const naming = readNaming(loaded.state, 0, log.batches.slice(0, log.length))
+  const namings = isConfirmed ? [] : filterBatches(log, (batch) => namingIn(batch) !== undefined)
+  const naming = readNaming(loaded.state, 0, namings)
   const { identity } = { ...loaded.state.cluster, ...naming }
   const named = update(loaded, { cluster: { ...naming, identityOnDisk: identity } })
   checkMembers(named.state)

@@ -2,7 +2,7 @@ import { lastIndexOf, slice, type Batch } from './batch.ts'
 import { InvariantError, StorageError } from './errors.ts'
 import type { LoadedEvent } from './events.ts'
 import { loadIdentity } from './identity.ts'
-import { append, emptyLog, termAt, type Log } from './log.ts'
+import { append, emptyLog, filterBatches, hasBatch, termAt, type Log } from './log.ts'
 import { replaceAfter } from './configurations.ts'
 import { initialMembersIn } from './entries/naming.ts'
 import { patchState } from './state.ts'
@@ -23,8 +23,8 @@ export function restart(turn: Turn, loaded: LoadedEvent): Turn {
     snapshot?.members ??
     initialMembersIn(batches) ??
     initialMembers(loaded, turn.state.config.members)
-  const later = log.batches.filter(({ index }) => index > first.index)
-  const hasWithheldEntries = log.batches.some(({ kind }) => kind === 'withheld')
+  const later = filterBatches(log, ({ kind }) => kind === 'members', first.index + 1)
+  const hasWithheldEntries = hasBatch(log, ({ kind }) => kind === 'withheld')
   const { config } = turn.state
   const versioned =
     (machineVersion ?? loaded.machine) === undefined

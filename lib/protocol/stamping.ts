@@ -1,6 +1,6 @@
 import type { Batch } from './batch.ts'
 import { namingIn } from './entries/naming.ts'
-import type { Log } from './log.ts'
+import { batchAt, findLastBatch, type Log } from './log.ts'
 import { isStamp, stampEntry, stampIn } from './entries/stamps.ts'
 import type { State } from './state.ts'
 import type { Millis } from './types.ts'
@@ -17,7 +17,7 @@ export const timeAfter = (before: Millis, now: Millis): Millis =>
 export const awaitsLastTime = ({ config, log, appliedIndex }: State): boolean =>
   appliedIndex < log.base.index &&
   config.machine?.hasClock === true &&
-  lastBatch(log, isStamp) === undefined
+  findLastBatch(log, isStamp) === undefined
 
 /** The stamp that a leader appends before a proposal. Proposals of the same millisecond share one. */
 export function stampBefore(
@@ -28,23 +28,18 @@ export function stampBefore(
   const position = { index: log.lastIndex + 1, term }
   if (kind === 'noop' && versionIn({ ...position, kind, count, bytes }) === undefined)
     return undefined
-  const last = lastBatch(log, isStamp)
+  const last = findLastBatch(log, isStamp)
   const before = (last && stampIn(last)?.now) ?? firstTime(log)
   const now = timeAfter(before, clock.now)
   // A later empty entry begins a term, or may be the seal, before which no stamp counts.
-  const isInForce = last !== undefined && last === lastBatch(log, (batch) => batch.kind === 'noop')
+  const isInForce =
+    last !== undefined && last === findLastBatch(log, (batch) => batch.kind === 'noop')
   if (isInForce && clock.now === before) return undefined
   return stampEntry(position, { now, seed: clock.seed })
 }
 
 /** Entry 1 has a time of its own, and a new leader may not have applied it yet. */
-const firstTime = ({ batches: [first] }: Log): Millis =>
-  (first?.index === 1 ? namingIn(first)?.stamp?.now : undefined) ?? 0
-
-function lastBatch(
-  { batches, length }: Log,
-  matches: (batch: Batch) => boolean,
-): Batch | undefined {
-  for (let i = length - 1; i >= 0; i--) if (matches(batches[i]!)) return batches[i]
-  return undefined
+function firstTime(log: Log): Millis {
+  const first = batchAt(log, 0)
+  return (first?.index === 1 ? namingIn(first)?.stamp?.now : undefined) ?? 0
 }

@@ -1,7 +1,7 @@
 import { lastIndexOf, type Batch } from '../../lib/protocol/batch.ts'
 import { randomAt } from '../../lib/protocol/clock/chance.ts'
 import { isStamp, stampIn, type Stamp } from '../../lib/protocol/entries/stamps.ts'
-import { read, type Log } from '../../lib/protocol/log.ts'
+import { findLastBatch, hasBatch, scan, type Log } from '../../lib/protocol/log.ts'
 import type { Index } from '../../lib/protocol/types.ts'
 import { sealIn, versionIn } from '../../lib/protocol/entries/upgrades.ts'
 import type { Facts } from '../machines/common/facts.ts'
@@ -53,17 +53,15 @@ export class LogContext {
     this.seal = isFromStart ? 0 : facts.seal
     this.#version = isFromStart ? 0 : isPresent ? facts.version : undefined
     if (isFromStart || facts.stamp === undefined) return
-    const stampUpTo = (last: Index) =>
-      log.batches.findLast((batch, i) => i < log.length && batch.index <= last && isStamp(batch))
-    const before = stampUpTo(position)
+    const before = findLastBatch(log, isStamp, position)
     if (before !== undefined) this.stamp = [before.term, stampIn(before)!]
-    else if (stampUpTo(Infinity) === undefined) this.stamp = facts.stamp
+    else if (!hasBatch(log, isStamp, position + 1)) this.stamp = facts.stamp
     else this.#untimedTerm = log.base.term
   }
 
   /** Passes the entries up to `position`. */
   skipTo(log: Log, facts: Facts, position: Index): void {
-    for (const batch of read(log, this.index + 1, position)) this.pass(batch, facts)
+    for (const batch of scan(log, this.index + 1, position)) this.pass(batch, facts)
     this.index = position
   }
 
@@ -83,7 +81,6 @@ export class LogContext {
 /** Whether the present version or level may not be that of `position`. A database can be ahead of its log. */
 const switchesAfter = (log: Log, { switchedAt }: Facts, position: Index): boolean =>
   switchedAt > position &&
-  (switchedAt > log.lastIndex ||
-    read(log, position + 1, switchedAt).some(
-      (batch) => sealIn(batch) > 0 || versionIn(batch) !== undefined,
-    ))
+  (switchedAt > log.lastIndex || hasBatch(log, isSwitch, position + 1, switchedAt))
+
+const isSwitch = (batch: Batch): boolean => sealIn(batch) > 0 || versionIn(batch) !== undefined

@@ -1,6 +1,6 @@
 import type { Batch } from '../../lib/protocol/batch.ts'
 import { markIn, mayListTerms } from '../../lib/protocol/entries/marks.ts'
-import { read } from '../../lib/protocol/log.ts'
+import { scan } from '../../lib/protocol/log.ts'
 import type { Index, Term } from '../../lib/protocol/types.ts'
 import type { Source } from './source.ts'
 
@@ -31,8 +31,7 @@ export class OpenTerms {
     if (appliedIndex <= this.#lastIndex) return this.#open
     if (this.#lastIndex < log.base.index)
       for (let back = UNKNOWN_TERMS - 1; back >= 0; back--) this.#enter(log.base.term - back)
-    const first = Math.max(this.#lastIndex, log.base.index) + 1
-    for (const batch of read(log, first, appliedIndex)) this.#pass(batch)
+    for (const batch of scan(log, this.#lastIndex + 1, appliedIndex)) this.#pass(batch)
     this.#lastIndex = appliedIndex
     return this.#open
   }

@@ -161,7 +161,7 @@ export const replication: readonly Mutant[] = [
     known: ['bug 14', 'bug 49'],
     defect: 'Entries that were cut off stay in the array behind the log and are appended behind.',
     file: 'lib/protocol/log.ts',
-    find: 'const isNewest = log.batches.length === log.length',
+    find: 'const isNewest = recent.length === own',
     replace: 'const isNewest = true',
   },
   {

@@ -1,6 +1,6 @@
 import type { Batch } from '../batch.ts'
 import { textIn } from './control.ts'
-import { read } from '../log.ts'
+import { scan } from '../log.ts'
 import type { State } from '../state.ts'
 import { fnv1a } from '../support/fnv1a.ts'
 import type { Index } from '../types.ts'
@@ -35,7 +35,10 @@ export function ticketIn(batch: Batch): number | undefined {
 
 /** The committed barriers that directly follow entry `index`. They leave the state as it is. */
 export function barriersAfter({ log, commitIndex }: State, index: Index): readonly Batch[] {
-  const batches = index < log.base.index ? [] : read(log, index + 1, commitIndex)
-  const end = batches.findIndex((batch) => ticketIn(batch) === undefined)
-  return end < 0 ? batches : batches.slice(0, end)
+  const barriers: Batch[] = []
+  for (const batch of index < log.base.index ? [] : scan(log, index + 1, commitIndex)) {
+    if (ticketIn(batch) === undefined) break
+    barriers.push(batch)
+  }
+  return barriers
 }

@@ -1,5 +1,5 @@
 import type { Batch } from '../batch.ts'
-import type { Log } from '../log.ts'
+import { hasBatch, type Log } from '../log.ts'
 import type { Index, Term } from '../types.ts'
 import { controlIn, textIn } from './control.ts'
 import { arePartVersions, type PartVersions } from './partVersions.ts'
@@ -59,11 +59,10 @@ export function partVersionsIn(batch: Batch): PartVersions | undefined {
 }
 
 /** Whether a later entry of the log, up to `last`, says that the upgrade at `index` has failed. */
-export function isMarkedAsFailed({ batches, length }: Log, index: Index, last = Infinity): boolean {
-  for (let i = length - 1; i >= 0 && batches[i]!.index > index; i--) {
-    const isOfUpgrade = batches[i]!.index <= last && controlIn(batches[i]!) === 'upgradeMark'
-    const mark = isOfUpgrade ? markIn(batches[i]!) : undefined
-    if (mark !== undefined && 'failedUpgrade' in mark && mark.failedUpgrade === index) return true
+export function isMarkedAsFailed(log: Log, index: Index, last = Infinity): boolean {
+  const isItsMark = (batch: Batch): boolean => {
+    const mark = controlIn(batch) === 'upgradeMark' ? markIn(batch) : undefined
+    return mark !== undefined && 'failedUpgrade' in mark && mark.failedUpgrade === index
   }
-  return false
+  return hasBatch(log, isItsMark, index + 1, last)
 }

@@ -2,7 +2,7 @@ import { batchesAfter, bytesAfter } from '../log.ts'
 import type { State } from '../state.ts'
 import type { Index } from '../types.ts'
 
-/** Memory of a batch besides its bytes. Clients that write one at a time make batches that are smaller than this. */
+/** Memory of a batch besides its bytes, while a start reads it as an object. Clients that write one at a time make batches that are smaller than this. */
 export const BATCH_BYTES = 256
 
 /** Has the server applied enough since its last snapshot for the next one? */
@@ -55,7 +55,7 @@ function isLong(state: State, after: Index, through: Index): boolean {
   const bytes = bytesAfter(log, after) - bytesAfter(log, through)
   if (config.isSnapshotProportional !== true) return isMany || bytes >= config.snapshotBytes
   const batches = batchesAfter(log, after) - batchesAfter(log, through)
-  // Batches are on the heap, which may be much smaller than a state of buffers.
+  // A start has all batches on the heap, which may be much smaller than a state of buffers.
   if (batches >= config.snapshotEntries) return true
   const memory = bytes + BATCH_BYTES * batches
   return (

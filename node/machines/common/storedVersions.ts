@@ -4,7 +4,7 @@ import { partVersionsIn } from '../../../lib/protocol/entries/marks.ts'
 import type { PartVersions } from '../../../lib/protocol/entries/partVersions.ts'
 import { versionIn } from '../../../lib/protocol/entries/upgrades.ts'
 import { PartRenumbered } from '../../../lib/protocol/errors.ts'
-import type { Log } from '../../../lib/protocol/log.ts'
+import { filterBatches, type Log } from '../../../lib/protocol/log.ts'
 import type { Index } from '../../../lib/protocol/types.ts'
 import { findContradiction } from '../../combine/contradiction.ts'
 
@@ -43,7 +43,7 @@ export class VersionCheck {
    */
   checked(stored: StoredVersions | undefined, log?: Log): StoredVersions | undefined {
     const { machine } = this
-    const marked = log?.batches.slice(0, log.length).map(storedIn) ?? []
+    const marked = log ? filterBatches(log, (it) => storedIn(it) !== undefined).map(storedIn) : []
     const all = [stored, ...marked].filter((it) => this.#counts(it))
     const history = all.filter((it, i) => all.findIndex((one) => one.version >= it.version) === i)
     const problem = findContradiction(machine, history)

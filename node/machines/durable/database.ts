@@ -7,7 +7,7 @@ import {
   WrongDatabase,
 } from '../../../lib/protocol/errors.ts'
 import type { AppliedBatch } from '../../../lib/protocol/events.ts'
-import { read, type Log } from '../../../lib/protocol/log.ts'
+import { hasBatch, read, type Log } from '../../../lib/protocol/log.ts'
 import { isStateless } from '../../../lib/protocol/witnesses.ts'
 import { showCluster } from '../../../lib/protocol/entries/naming.ts'
 import type { Component, Manifest } from '../../../lib/protocol/state/manifest.ts'
@@ -343,6 +343,4 @@ export class Database<C> {
 
 /** A recovered cluster has a new identity, and continues with the database of the lost one. */
 const isRecoveredAfter = (log: Log, index: Index): boolean =>
-  log.batches
-    .slice(0, log.length)
-    .some((batch) => batch.kind === 'skip' && lastIndexOf(batch) > index)
+  hasBatch(log, ({ kind }) => kind === 'skip', index + 1)

@@ -5,7 +5,7 @@ import type { AppliedBatch } from '../../../lib/protocol/events.ts'
 import type { Stamp } from '../../../lib/protocol/entries/stamps.ts'
 import { hasPresentUpgrades, namingIn } from '../../../lib/protocol/entries/naming.ts'
 import { allows } from '../../../lib/protocol/levels.ts'
-import { read } from '../../../lib/protocol/log.ts'
+import { filterBatches } from '../../../lib/protocol/log.ts'
 import type { State } from '../../../lib/protocol/state.ts'
 import { firstChanged, hashesIn, versionIn } from '../../../lib/protocol/entries/upgrades.ts'
 import type { DurableMachine } from '../../../lib/types/durableMachine.ts'
@@ -134,6 +134,6 @@ export function findOtherCode(
 
 /** A later upgrade with other code and no higher version shows that this one has failed. */
 const wasCorrected = ({ index }: Batch, hashes: readonly string[], { log }: State): boolean =>
-  read(log, Math.max(index, log.base.index) + 1, log.lastIndex)
+  filterBatches(log, (batch) => hashesIn(batch) !== undefined, index + 1)
     .map(hashesIn)
     .some((later) => later && later.length <= hashes.length && later.join() !== hashes.join())

@@ -1,4 +1,5 @@
 import type { Batch } from '../../../../lib/protocol/batch.ts'
+import { batchAt } from '../../../../lib/protocol/log.ts'
 import { namingIn } from '../../../../lib/protocol/entries/naming.ts'
 import { OutsideCluster } from '../../../../lib/protocol/errors.ts'
 import type { State } from '../../../../lib/protocol/state.ts'
@@ -31,8 +32,8 @@ export const oneCluster: CheckerFactory = (violate) => {
   }
 
   const checkFirstEntry = (id: NodeId, { cluster: { identity }, log }: State): void => {
-    const [first] = log.batches
-    const named = log.length > 0 && first?.index === 1 ? namingIn(first)?.identity : undefined
+    const first = batchAt(log, 0)
+    const named = first?.index === 1 ? namingIn(first)?.identity : undefined
     if (identity.isConfirmed && named !== undefined && named !== identity.id)
       violate(`${id} belongs to cluster ${identity.id}, but its log begins in cluster ${named}`)
   }

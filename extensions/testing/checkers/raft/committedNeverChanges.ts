@@ -17,7 +17,7 @@ export const committedNeverChanges: CheckerFactory = (violate) => {
       if (seen.type !== 'step') return
       const { log, commitIndex } = seen.step.state
       const memory = memories.of(seen.id, seen.life)
-      if (memory.log !== undefined && memory.log.batches !== log.batches) {
+      if (memory.log !== undefined && memory.log.recent !== log.recent) {
         // Compare entries again that were truncated and rewritten.
         memory.through = Math.min(memory.through, lastCommon(memory.log, log))
       }

@@ -1,5 +1,5 @@
 import type { Batch } from '../../../../lib/protocol/batch.ts'
-import type { Log } from '../../../../lib/protocol/log.ts'
+import { batchAt, type Log } from '../../../../lib/protocol/log.ts'
 import type { State } from '../../../../lib/protocol/state.ts'
 import type { Members } from '../../../../lib/protocol/types.ts'
 import { batchesFrom, lastCommon } from './entries.ts'
@@ -43,9 +43,9 @@ export class LogConfigurations {
 
   /** Initial members, from the entry that names the cluster. */
   #initial(log: Log): Members | undefined {
-    const first = log.batches[0]
+    const first = batchAt(log, 0)
     const isNaming = first?.index === 1 && first.kind === 'noop' && first.bytes.length > 4
-    return isNaming && log.length > 0 ? this.#decode(first) : undefined
+    return isNaming ? this.#decode(first) : undefined
   }
 
   #read(memory: Memory, log: Log): void {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { append, compact, emptyLog } from '../../../../lib/protocol/log.ts'
+import { append, compact, emptyLog, truncate } from '../../../../lib/protocol/log.ts'
 import {
   lastCommon,
   lastOf,
@@ -37,13 +37,13 @@ describe('a log read without the engine', () => {
   })
 
   it('visitLog never reads beyond the end of a log', () => {
-    const window = { ...log, length: 2, lastIndex: 4 }
+    const window = truncate(log, 4)
     expect(termIn(window, 5)).toBeUndefined()
     expect(lastCommon(log, window)).toBe(4)
   })
 
   it('lastCommon finds what two states of a log have in common', () => {
-    const other = append({ ...log, length: 2, lastIndex: 4, lastTerm: 1 }, [entryOf(5, '4')])
+    const other = append(truncate(log, 4), [entryOf(5, '4')])
     expect(lastCommon(log, other)).toBe(4)
     expect(lastCommon(log, logOf())).toBe(0)
     expect(lastOf(log, 0)).toBe(0)
@@ -55,8 +55,8 @@ describe('a log read without the engine', () => {
     expect([3, 4, 5, 6].map((index) => termIn(short, index))).toEqual([undefined, 1, 2, 3])
     expect(lastCommon(log, short)).toBe(6)
     expect(lastCommon(short, log)).toBe(6)
-    expect(lastCommon(short, { ...log, length: 3, lastIndex: 5 })).toBe(5)
-    expect(lastCommon(short, { ...log, length: 2, lastIndex: 4 })).toBe(4)
+    expect(lastCommon(short, truncate(log, 5))).toBe(5)
+    expect(lastCommon(short, truncate(log, 4))).toBe(4)
     expect(lastCommon(log, emptyLog({ index: 9, term: 3 }))).toBe(9)
   })
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { append } from '../../../../lib/protocol/log.ts'
+import { append, truncate } from '../../../../lib/protocol/log.ts'
 import { committedNeverChanges } from '../../../../extensions/testing/checkers/raft/committedNeverChanges.ts'
 import { durableCommit } from '../../../../extensions/testing/checkers/raft/durableCommit.ts'
 import { leaderAppendOnly } from '../../../../extensions/testing/checkers/raft/leaderAppendOnly.ts'
@@ -20,8 +20,8 @@ describe('leader append-only: a leader never overwrites or deletes (§5.3)', () 
   })
 
   it.each([
-    ['deletes its last entry', { ...log, length: 1, lastIndex: 1 }],
-    ['overwrites an entry', append({ ...log, length: 1, lastIndex: 1 }, [entryOf(2, '1:z')])],
+    ['deletes its last entry', truncate(log, 1)],
+    ['overwrites an entry', append(truncate(log, 1), [entryOf(2, '1:z')])],
     ['overwrites its first entry and grows', logOf('1:w', '1:x', '1:y')],
   ])('a leader is reported that %s', (_, now) => {
     expect(judge(leaderAppendOnly, [leads(), leads(now)])).toHaveLength(1)

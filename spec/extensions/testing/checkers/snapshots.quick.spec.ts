@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { append, compact, emptyLog } from '../../../../lib/protocol/log.ts'
+import { append, compact, emptyLog, truncate } from '../../../../lib/protocol/log.ts'
 import type { SnapshotChunk } from '../../../../lib/protocol/turn.ts'
 import { committedNeverChanges } from '../../../../extensions/testing/checkers/raft/committedNeverChanges.ts'
 import { convergence } from '../../../../extensions/testing/checkers/clients/convergence.ts'
@@ -214,7 +214,7 @@ describe('compacted logs', () => {
   it('a leader may drop entries only at the beginning of its log (§5.3)', () => {
     const leads = (now = log) => turn('a', { term: 2, role: leader, log: now })
     expect(judge(leaderAppendOnly, [leads(), leads(short(2)), leads(short(4))])).toEqual([])
-    const cut = { ...short(2), length: 1, lastIndex: 3 }
+    const cut = truncate(short(2), 3)
     expect(judge(leaderAppendOnly, [leads(), leads(short(2)), leads(cut)])).toHaveLength(1)
     expect(judge(leaderAppendOnly, [leads(), leads(behind(2, 1, '2:w', '2:z'))])).toHaveLength(1)
   })
