@@ -95,7 +95,7 @@ function skip(
     else if (kind === KIND.list) parts = size
     else if (kind === KIND.map) parts = 2 * size
     else if (kind !== KIND.extension) parts = records?.[form] ?? 0
-    else if (records === undefined || !isRecord(heads)) return false
+    else if (records === undefined || !isRecord(heads) || bytes[at] === FORM.fix4) return false
     else {
       parts = 2 * (records[heads.tag] = heads.expect(KIND.list))
       // The object may have no prototype.

@@ -28,6 +28,8 @@ export class Reader {
   #hasTable = false
   readonly #targets = new Map<number, unknown>()
   readonly #records = new Map<number, RecordShape>()
+  /** By the number of a target. */
+  readonly #shapes = new Map<number, RecordShape>()
 
   constructor(
     protected readonly heads: Heads,
@@ -150,16 +152,31 @@ export class Reader {
       case EXT.table:
         return this.#table(tag)
       case EXT.record: {
-        const length = this.#sizeOfList()
-        const isLong = this.purpose === 'state' && this.heads.form === FORM.list32
-        const names = Array.from({ length }, () => this.#name())
-        const shape = this.shape(names, isLong && names[0] === names[1])
+        const shape = this.#readShape()
         this.#records.set(tag, shape)
         return this.#begin(this.#record(shape))
       }
       default:
         throw new TypeError(`unknown type ${type} of an extension`)
     }
+  }
+
+  /** In a state of 0.7 or earlier, names that return after 64 other shapes may be a pointer. */
+  #readShape(): RecordShape {
+    const { heads } = this
+    const isState = this.purpose === 'state'
+    if (isState && heads.bytes[heads.at] === FORM.fix4) {
+      heads.next()
+      const { type, tag } = heads
+      if (type === EXT.target) this.#shapes.set(tag, this.#readShape())
+      const shape = this.#shapes.get(tag)
+      if (shape !== undefined) return shape
+      throw new TypeError(`no value has the number ${tag}`)
+    }
+    const length = this.#sizeOfList()
+    const isLong = isState && heads.form === FORM.list32
+    const names = Array.from({ length }, () => this.#name())
+    return this.shape(names, isLong && names[0] === names[1])
   }
 
   /** The data of the extension that was just read. A command has always ignored it, and a replay must do the same. */
