@@ -1,6 +1,7 @@
 import { Arena } from './protocol/support/arena.ts'
 import { decode } from './codec/decode.ts'
 import { encode } from './codec/encode.ts'
+import { encodeState } from './codec/encodeState.ts'
 import type { Purpose } from './codec/format.ts'
 
 export { NotReplicable, Undecodable } from './codec/errors.ts'
@@ -39,20 +40,23 @@ function createViews(): (bytes: Uint8Array, start: number, end: number) => Uint8
  * Decoded binary values are views of the memory of the log. Copy what you keep, because one view keeps up to 64 MiB in
  * memory. For details, see docs/reference/codec.md.
  */
-export const msgpack = <T>(): Codec<T> => codecOf<T>('command', 'command', true)
+export const msgpack = <T>(): Codec<T> =>
+  codecOf<T>('command', (value) => encode(value, 'command', 'command', true))
 
 /** For messages between client and server. Errors call the value `name`. */
-export const message = <T>(name: string): Codec<T> => codecOf<T>('message', name)
+export const message = <T>(name: string): Codec<T> =>
+  codecOf<T>('message', (value) => encode(value, 'message', name))
 
 /** For messages of a client, which have the limits of a command. */
-export const request = <T>(name: string): Codec<T> => codecOf<T>('message', name, true)
+export const request = <T>(name: string): Codec<T> =>
+  codecOf<T>('message', (value) => encode(value, 'message', name, true))
 
 /** For snapshots. Encodes every state; functions in it become `undefined`. */
-export const structuredCodec = (): Codec<unknown> => codecOf('state', 'state')
+export const structuredCodec = (): Codec<unknown> => codecOf('state', encodeState)
 
-function codecOf<T>(purpose: Purpose, name: string, isRequest = false): Codec<T> {
+function codecOf<T>(purpose: Purpose, toBytes: (value: T) => Uint8Array): Codec<T> {
   const codec: Codec<T> = {
-    encode: (value) => keep(encode(value, purpose, name, undefined, isRequest)),
+    encode: (value) => keep(toBytes(value)),
     decode: (bytes) => decode(bytes, 0, bytes.length, purpose) as T,
   }
   // Not enumerable: a program that spreads this codec and replaces `decode` must not keep the old `decodeWithin`.

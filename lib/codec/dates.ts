@@ -18,7 +18,7 @@ export function encodeDate(date: Date): number[] {
   const nanoseconds = (time - 1000 * seconds) * 1_000_000
   const isShort = seconds >= 0 && seconds < U32
   if (isShort && nanoseconds === 0) return u32(seconds)
-  if (isShort) return [...u32(nanoseconds * 4), ...u32(seconds)]
+  if (isShort) return u32(nanoseconds * 4).concat(u32(seconds))
   return [nanoseconds, Math.floor(seconds / U32), seconds].flatMap(u32)
 }
 

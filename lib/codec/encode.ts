@@ -1,33 +1,27 @@
-import { isInstance, isPlainObject, prototypeOf } from '../protocol/support/values.ts'
+import { isInstance, isPlainObject } from '../protocol/support/values.ts'
 import { WHOLE_DEPTH, type Purpose } from './format.ts'
 import { BEFORE_MAP } from './heads.ts'
 import { objectLeaf, primitiveLeaf, UNFIT } from './leaves.ts'
 import { COST, isDigit, limit, memoryOf, ownMemory } from './memory.ts'
 import { pack, Raw } from './msgpackr.ts'
-import type { Detach } from './tables.ts'
 import { hasLoneSurrogate } from './utf8.ts'
 import { Writer } from './writer.ts'
+
+/** States have `encodeState`. */
+type Sent = Exclude<Purpose, 'state'>
 
 /**
  * Returns bytes that are valid until the next call. Errors call the value `name`. A request must fit into
  * `limit` once decoded.
  */
-export function encode(
-  value: unknown,
-  purpose: Purpose,
-  name: string,
-  detach?: Detach,
-  isRequest = false,
-): Uint8Array {
+export function encode(value: unknown, purpose: Sent, name: string, isRequest = false): Uint8Array {
   const copier = new Copier(purpose, isRequest ? limit.memory / WHOLE_SHARE : undefined)
   const copy = copier.copy(value, 0)
-  if (copy !== UNFIT) return pack(copy, purpose, copier.hasRepeats)
-  const writer = new Writer(purpose, name, copier.hasRepeats, detach, isRequest)
-  const bytes = writer.write(value)
+  if (copy !== UNFIT) return pack(copy, purpose)
+  const bytes = new Writer(purpose, name, isRequest).write(value)
   if (isRequest && bytes.length * MOST_PER_BYTE > limit.memory)
     memoryOf(bytes, 0, bytes.length, name)
-  // Pointers cost msgpackr time for every object, so it writes them only where they prove necessary.
-  return writer.lacksPointers ? new Writer(purpose, name, true, detach).write(value) : bytes
+  return bytes
 }
 
 /** A request above this share of the limit is written part by part, which needs no copy, and is measured. */
@@ -37,10 +31,10 @@ const WHOLE_SHARE = 8
 const MOST_PER_BYTE = 65_536
 
 /** For a record, msgpackr creates an object per field. That is slow for an object that serves as a table. */
-const WHOLE_FIELDS = 256
+export const WHOLE_FIELDS = 256
 
 /** msgpackr gives these names a meaning of its own. */
-const isReserved = (key: string): boolean =>
+export const isReserved = (key: string): boolean =>
   key === '__proto__' || key === 'constructor' || key === '__keys__'
 
 /**
@@ -48,32 +42,17 @@ const isReserved = (key: string): boolean =>
  * could give msgpackr something else.
  */
 class Copier {
-  hasRepeats = false
-  /** In a state, the copy of each object. */
-  readonly #copies: Map<object, unknown> | undefined
-
   constructor(
-    private readonly purpose: Purpose,
+    private readonly purpose: Sent,
     /** The memory that the copy may still take. */
     private room: number | undefined,
-  ) {
-    if (purpose === 'state') this.#copies = new Map()
-  }
+  ) {}
 
   copy(value: unknown, depth: number): unknown {
     if (this.room !== undefined && (this.room -= ownMemory(value)) < 0) return UNFIT
     if (typeof value !== 'object') return primitiveLeaf(value, this.purpose)
     if (value === null) return null
-    const known = this.#copies?.get(value)
-    if (known !== undefined) {
-      this.hasRepeats = true
-      return known
-    }
-    // A value that contains itself finds this mark.
-    this.#copies?.set(value, UNFIT)
-    const copy = depth < WHOLE_DEPTH ? this.#object(value, depth + 1) : UNFIT
-    this.#copies?.set(value, copy)
-    return copy
+    return depth < WHOLE_DEPTH ? this.#object(value, depth + 1) : UNFIT
   }
 
   #object(value: object, depth: number): unknown {
@@ -95,7 +74,6 @@ class Copier {
   }
 
   #fields(value: object, depth: number): unknown {
-    if (this.purpose === 'state' && prototypeOf(value) === null) return UNFIT
     const keys = Object.keys(value)
     if (keys.length > WHOLE_FIELDS) return UNFIT
     const copy: Record<string, unknown> = {}

@@ -103,7 +103,7 @@ export const dataHead = (form8: number, size: number): number[] =>
 
 export function extensionHead(type: number, size: number): number[] {
   const fixed = FIXED_SIZES.indexOf(size)
-  return fixed < 0 ? [...dataHead(FORM.ext8, size), type] : [FORM.fix1 + fixed, type]
+  return fixed < 0 ? dataHead(FORM.ext8, size).concat(type) : [FORM.fix1 + fixed, type]
 }
 
 /** An extension of one byte. */

@@ -35,7 +35,7 @@ export function objectLeaf(value: object, purpose: Purpose): Raw | undefined {
   const bytes = encodeBinary(value, kind)
   return BINARY[kind] === Uint8Array && (purpose !== 'state' || isBuffer(value))
     ? new Raw(dataHead(FORM.bin8, bytes.length), bytes)
-    : new Raw([...extensionHead(EXT.binary, 1 + bytes.length), kind], bytes)
+    : new Raw(extensionHead(EXT.binary, 1 + bytes.length).concat(kind), bytes)
 }
 
 /** Decodes the data of an extension, by its type. */
@@ -46,7 +46,7 @@ export const LEAF_DECODERS = new Map<number, (data: Uint8Array) => unknown>([
 ])
 
 const extension = (type: number, data: readonly number[]): Raw =>
-  new Raw([...extensionHead(type, data.length), ...data])
+  new Raw(extensionHead(type, data.length).concat(data))
 
 /** Returns the two's complement in as few bytes as possible. msgpackr's 64 bits would be read as a number. */
 function encodeBigint(value: bigint): number[] {

@@ -3,32 +3,43 @@
 import type * as Msgpackr from 'msgpackr'
 // @ts-expect-error This entry has no types. It never loads the addon, which reads some texts differently.
 import library from 'msgpackr/index-no-eval'
-import type { Purpose } from './format.ts'
+import { RECORDS, type Purpose } from './format.ts'
 
 const { addExtension, Packr, Unpackr, RESET_BUFFER_MODE } = library as typeof Msgpackr
 
 /** Appends a value to the bytes that msgpackr is writing. */
 export type Append = (value: unknown) => void
 
+/** Where a head begins in msgpackr's memory. */
+export interface Place {
+  readonly target: Uint8Array
+  readonly position: number
+}
+
+/** The bytes of a value before a place. When msgpackr needs more memory, it moves them to the start of that. */
+export const offsetOf = ({ target, position }: Place, start: Place): number =>
+  target === start.target ? position - start.position : position
+
 /** A form that msgpackr lacks. It copies `head` and `data` as they are, then packs what `rest` appends. */
 export class Raw {
   constructor(
     readonly head: readonly number[],
     readonly data?: Uint8Array,
-    readonly rest?: (append: Append) => void,
+    readonly rest?: (append: Append, place: Place) => void,
   ) {}
 }
 // An extension of the application for `Object` must not match.
 Object.setPrototypeOf(Raw.prototype, null)
 
-type Allocate = (size: number) => { readonly target: Uint8Array; readonly position: number }
+type Allocate = (size: number) => Place
 
 /** msgpackr does not document the last two arguments, so its version is pinned. */
 function packRaw({ head, data, rest }: Raw, allocate: Allocate, append: Append): void {
-  const { target, position } = allocate(head.length + (data?.length ?? 0))
+  const place = allocate(head.length + (data?.length ?? 0))
+  const { target, position } = place
   for (let i = 0; i < head.length; i++) target[position + i] = head[i]!
   if (data !== undefined) target.set(data, position + head.length)
-  rest?.(append)
+  rest?.(append, place)
 }
 
 // No byte names this type, so it takes none away from the application.
@@ -36,17 +47,30 @@ addExtension({ Class: Raw, type: 0x100, pack: packRaw as never })
 
 const commands = new Packr({ useRecords: false, variableMapSize: true })
 const trees = new Packr()
-const graphs = new Packr({ structuredClone: true })
+const graphs = /* @__PURE__ */ new Packr({ structuredClone: true })
 
 /** msgpackr never shrinks its memory, so it gets new memory after a larger value. */
 const LARGE_BYTES = 2 * 1024 * 1024
 
+/** Returns a view that is valid until the next call. The memory around it is not zeroed. */
+export const pack = (value: unknown, purpose: Purpose): Uint8Array =>
+  packWith(purpose === 'state' ? trees : commands, value)
+
 /**
- * Returns a view that is valid until the next call. The memory around it is not zeroed. With `hasRepeats`, an object
- * that occurs again becomes a pointer.
+ * Packs a state with a pointer for each object that occurs again. Returns `undefined` if it has used all numbers of
+ * records: msgpackr writes a pointer for keys that it has to repeat, which earlier releases cannot read.
  */
-export function pack(value: unknown, purpose: Purpose, hasRepeats: boolean): Uint8Array {
-  const packr = purpose !== 'state' ? commands : hasRepeats ? graphs : trees
+export function packWithPointers(value: unknown): Uint8Array | undefined {
+  let records = 0
+  const counted = new Raw([], undefined, (append) => {
+    append(value)
+    records = (graphs as unknown as { readonly structures: readonly unknown[] }).structures.length
+  })
+  const bytes = packWith(graphs, counted)
+  return records < RECORDS ? bytes : undefined
+}
+
+function packWith(packr: Msgpackr.Packr, value: unknown): Uint8Array {
   const bytes = packr.pack(value, RESET_BUFFER_MODE)
   if (bytes.length > LARGE_BYTES) packr.useBuffer(Uint8Array.prototype.slice.call(bytes, 0, 8192))
   return bytes

@@ -2,7 +2,7 @@
 import { isTable, TABLE, type MarkedTable } from '../protocol/support/tableMark.ts'
 import { isInstance } from '../protocol/support/values.ts'
 import { TableLoader, type TableInternals } from '../table/table.ts'
-import { encode } from './encode.ts'
+import { encodeState } from './encodeState.ts'
 import { EXT } from './format.ts'
 import { tag } from './heads.ts'
 import { CompactReader } from './restore/compactReader.ts'
@@ -30,7 +30,7 @@ function* withTables(
   numbered: { count: number },
 ): Generator<Uint8Array, void, void> {
   const numbers = new Map<MarkedTable, number>()
-  const bytes = encode(value, 'state', 'state', (table) => {
+  const bytes = encodeState(value, (table) => {
     if (!numbers.has(table)) numbers.set(table, numbered.count++)
     return numbers.get(table)!
   })
@@ -49,7 +49,7 @@ function* withTables(
 function* piecesOfRows(table: MarkedTable, number: number): Generator<RowsPiece> {
   let piece: RowsPiece = [number, table.indexes]
   let bytes = 0
-  for (const entry of (table[TABLE] as TableInternals).tree.entries()) {
+  for (const entry of (table[TABLE] as TableInternals).tree.entries(undefined, [])) {
     if (bytes >= PIECE_BYTES) {
       yield piece
       piece = [number, table.indexes]
@@ -65,9 +65,13 @@ function roughSize(value: unknown): number {
   if (typeof value === 'string') return 8 + value.length
   if (typeof value !== 'object' || value === null || isTable(value)) return 8
   if (ArrayBuffer.isView(value) || isInstance(value, ArrayBuffer)) return 8 + value.byteLength
-  const parts = Symbol.iterator in value ? (value as Iterable<unknown>) : Object.values(value)
   let size = 8
-  for (const part of parts) size += roughSize(part)
+  // An iterator and `Object.values` make garbage for each row.
+  if (Array.isArray(value)) for (let i = 0; i < value.length; i++) size += roughSize(value[i])
+  else if (Symbol.iterator in value)
+    for (const part of value as Iterable<unknown>) size += roughSize(part)
+  else
+    for (const key in value) if (Object.hasOwn(value, key)) size += roughSize(value[key as never])
   return size
 }
 
@@ -95,4 +99,4 @@ export class PieceDecoder {
 
 /** Encodes a value with a hash in place of each table, for a comparison whose cost does not grow with tables. */
 export const encodeOutline = (value: unknown): Uint8Array =>
-  new Uint8Array(encode(value, 'state', 'state', (table) => table[TABLE].sum))
+  new Uint8Array(encodeState(value, (table) => table[TABLE].sum))

@@ -5,8 +5,9 @@ import { EXT, FORM, MAX_DEPTH, MAX_HOLES, type Purpose } from './format.ts'
 import { BEFORE_MAP, listHead, mapHead, tag, u32 } from './heads.ts'
 import { objectLeaf, primitiveLeaf, UNFIT } from './leaves.ts'
 import { checkMemory, limit, ownMemory, tooLarge } from './memory.ts'
-import { pack, Raw, type Append } from './msgpackr.ts'
+import { offsetOf, pack, Raw, type Append, type Place } from './msgpackr.ts'
 import { notReplicable, tooDeep, type OpenContainer } from './openContainer.ts'
+import type { Pointers } from './pointers.ts'
 import { Records } from './records.ts'
 import { partsOfTable, TABLE_FORM, type Detach } from './tables.ts'
 
@@ -18,14 +19,13 @@ const SMALL_MEMORY = 1024 * 1024
  * of a value does not depend on the stack. This list is also the path of a value that is refused.
  */
 export class Writer {
-  /** Whether the walk has ended early, at an object of a state that occurs again. */
-  lacksPointers = false
-  /** In a state, the head of each object. Where msgpackr meets a head again, it writes a pointer. */
-  readonly #heads: Map<object, Raw> | undefined
   /** In a state, the result of each `toJSON`. */
   readonly #results: Map<object, unknown> | undefined
   readonly #records = new Records()
   #append!: Append
+  #start!: Place
+  /** Where the latest head begins. */
+  #offset = 0
   #open: OpenContainer | undefined
   #holes = 0
   #memory = 0
@@ -34,25 +34,24 @@ export class Writer {
   constructor(
     private readonly purpose: Purpose,
     private readonly name: string,
-    private readonly hasPointers: boolean,
+    private readonly isRequest: boolean,
+    private readonly pointers?: Pointers,
     private readonly detach?: Detach,
-    private readonly isRequest = false,
   ) {
-    if (purpose !== 'state') return
-    this.#heads = new Map()
-    this.#results = new Map()
+    if (purpose === 'state') this.#results = new Map()
   }
 
   write(value: unknown): Uint8Array {
     this.#root = value
-    const parts = new Raw([], undefined, (append) => this.#walk(value, append))
-    return pack(parts, this.purpose, this.hasPointers)
+    const parts = new Raw([], undefined, (append, start) => this.#walk(value, append, start))
+    return pack(parts, this.purpose)
   }
 
-  #walk(value: unknown, append: Append): void {
+  #walk(value: unknown, append: Append, start: Place): void {
     this.#append = append
+    this.#start = start
     this.#put(value)
-    for (let open = this.#open; open !== undefined && !this.lacksPointers; open = this.#open) {
+    for (let open = this.#open; open !== undefined; open = this.#open) {
       if (open.nextPart === open.size) {
         this.#open = open.parent
         continue
@@ -97,11 +96,9 @@ export class Writer {
   }
 
   #putObject(value: object): void {
-    const known = this.#heads?.get(value)
-    if (known !== undefined) {
-      if (this.hasPointers) this.#append(known)
-      else this.lacksPointers = true
-    } else if (Array.isArray(value)) this.#putList(value, [], value)
+    const pointer = this.pointers?.to(value)
+    if (pointer !== undefined) this.#raw(pointer)
+    else if (Array.isArray(value)) this.#putList(value, [], value)
     else if (isPlainObject(value)) this.#putFields(value)
     else this.#putInstance(value)
   }
@@ -148,7 +145,7 @@ export class Writer {
 
   #putList(container: object, before: readonly number[], items: readonly unknown[]): void {
     const { length } = items
-    this.#raw([...before, ...listHead(length)], container)
+    this.#raw(before.concat(listHead(length)), container)
     this.#begin(container, undefined, false, items, length)
   }
 
@@ -185,9 +182,12 @@ export class Writer {
   }
 
   #raw(head: readonly number[], owner?: object, data?: Uint8Array): void {
-    const raw = new Raw(head, data)
-    this.#append(raw)
-    if (owner !== undefined) this.#heads?.set(owner, raw)
+    this.#append(new Raw(head, data, this.#noteOffset))
+    if (owner !== undefined) this.pointers?.add(owner, this.#offset)
+  }
+
+  readonly #noteOffset = (_: Append, place: Place): void => {
+    this.#offset = offsetOf(place, this.#start)
   }
 
   /** Refuses objects whose content is not in their fields, such as a Promise or a `String` object. */

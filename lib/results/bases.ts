@@ -1,4 +1,4 @@
-import { encode } from '../codec/encode.ts'
+import { encodeState } from '../codec/encodeState.ts'
 import { TABLE, type MarkedTable } from '../protocol/support/tableMark.ts'
 import { compareKeys } from '../table/keys.ts'
 import { isSameRow, keysSinceFork } from '../table/sameRow.ts'
@@ -90,6 +90,6 @@ function isExactCopy(a: unknown, b: unknown): boolean {
   const tables: MarkedTable[] = []
   const numberOf = (table: MarkedTable): number =>
     tables.includes(table) ? tables.indexOf(table) : tables.push(table) - 1
-  const bytes = new Uint8Array(encode(a, 'state', 'state', numberOf))
-  return haveSameItems(bytes, encode(b, 'state', 'state', numberOf))
+  const bytes = new Uint8Array(encodeState(a, numberOf))
+  return haveSameItems(bytes, encodeState(b, numberOf))
 }

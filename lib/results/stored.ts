@@ -1,6 +1,6 @@
 // Each result can have its own version of a table, so stored results share their tables: see docs/internals/file-format.md.
 import { decode } from '../codec/decode.ts'
-import { encode } from '../codec/encode.ts'
+import { encodeState } from '../codec/encodeState.ts'
 import { partsOfTable } from '../codec/tables.ts'
 import { allows } from '../protocol/levels.ts'
 import type { MarkedTable } from '../protocol/support/tableMark.ts'
@@ -29,7 +29,7 @@ export class ResultWriter {
 
   encode(result: unknown): StoredValue {
     if (!allows(this.level, 'tableChangesInResults'))
-      return { value: new Uint8Array(encode(result, 'state', 'state')) }
+      return { value: new Uint8Array(encodeState(result)) }
     const value = this.#withNumbers(result)
     return this.#records.length === 0 ? { value } : { value, tables: this.#records.splice(0) }
   }
@@ -41,7 +41,7 @@ export class ResultWriter {
       tables.push(table)
       return this.#numberOf(table)
     }
-    const bytes = new Uint8Array(encode(value, 'state', 'state', detach))
+    const bytes = new Uint8Array(encodeState(value, detach))
     for (const table of tables) if (!this.#written.has(table)) this.#write(table)
     return bytes
   }

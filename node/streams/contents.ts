@@ -1,4 +1,4 @@
-import { encode } from '../../lib/codec/encode.ts'
+import { encodeState } from '../../lib/codec/encodeState.ts'
 import type { MarkedTable } from '../../lib/protocol/support/tableMark.ts'
 import { isSameRow } from '../../lib/table/sameRow.ts'
 
@@ -23,7 +23,7 @@ export function latestContent(last: Content, next: Content): Content {
 export function contentOf(result: unknown): Content {
   const tables: MarkedTable[] = []
   try {
-    const bytes = encode(result, 'state', 'state', (table) => tables.push(table))
+    const bytes = encodeState(result, (table) => tables.push(table))
     return { bytes: new Uint8Array(bytes), tables }
   } catch {
     return undefined

@@ -1,0 +1,150 @@
+// A state can fill most of the heap. So msgpackr gets the state's own objects, and a copy only of those that it would write wrongly.
+import { isInstance, isPlainObject, prototypeOf } from '../protocol/support/values.ts'
+import { isReserved, WHOLE_FIELDS } from './encode.ts'
+import { WHOLE_DEPTH } from './format.ts'
+import { objectLeaf, primitiveLeaf, UNFIT } from './leaves.ts'
+import { pack, packWithPointers } from './msgpackr.ts'
+import { Pointers } from './pointers.ts'
+import type { Detach } from './tables.ts'
+import { hasLoneSurrogate } from './utf8.ts'
+import { Writer } from './writer.ts'
+
+/** Returns bytes that are valid until the next call of any encoder. */
+export function encodeState(value: unknown, detach?: Detach): Uint8Array {
+  return packWhole(value) ?? writeInParts(value, detach)
+}
+
+function packWhole(value: unknown): Uint8Array | undefined {
+  const { fitted, hasRepeats } = fit(value)
+  if (fitted === UNFIT) return undefined
+  // Pointers cost msgpackr time for every object, so it writes them only where they prove necessary.
+  return hasRepeats ? packWithPointers(fitted) : pack(fitted, 'state')
+}
+
+function writeInParts(value: unknown, detach: Detach | undefined): Uint8Array {
+  const pointers = new Pointers()
+  return pointers.withTargets(new Writer('state', 'state', false, pointers, detach).write(value))
+}
+
+/** The list of all objects is garbage before msgpackr begins. */
+function fit(value: unknown): { readonly fitted: unknown; readonly hasRepeats: boolean } {
+  const fitter = new Fitter()
+  return { fitted: fitter.fit(value, 0), hasRepeats: fitter.hasRepeats }
+}
+
+/** A value that needs more copies, or the copy of a longer list or map, is written part by part, which needs none. */
+const MAX_COPIES = 8192
+
+/** Unlike a descriptor, this makes no object. */
+const { __lookupGetter__: getterOf, hasOwnProperty } = Object.prototype as {
+  readonly __lookupGetter__: (this: object, key: PropertyKey) => unknown
+  readonly hasOwnProperty: (this: object, key: PropertyKey) => boolean
+}
+
+/** Returns a value that msgpackr can pack whole, or `UNFIT`. It copies what has a getter, which could give msgpackr something else. */
+class Fitter {
+  hasRepeats = false
+  readonly #seen = new Set<object>()
+  /** What msgpackr gets in the place of an object, if that is something else. */
+  readonly #copies = new Map<object, unknown>()
+  /** By depth, the containers of the present value. */
+  readonly #open: object[] = []
+
+  fit(value: unknown, depth: number): unknown {
+    if (typeof value !== 'object') return primitiveLeaf(value, 'state')
+    if (value === null) return null
+    if (this.#seen.has(value)) return this.#again(value, depth)
+    if (depth >= WHOLE_DEPTH) return UNFIT
+    this.#seen.add(value)
+    this.#open[depth] = value
+    const fitted = this.#object(value, depth + 1)
+    if (fitted === value) return value
+    return this.#copies.set(value, fitted).size > MAX_COPIES ? UNFIT : fitted
+  }
+
+  #again(value: object, depth: number): unknown {
+    this.hasRepeats = true
+    const containsItself = this.#open.lastIndexOf(value, depth - 1) >= 0
+    return containsItself ? UNFIT : (this.#copies.get(value) ?? value)
+  }
+
+  #object(value: object, depth: number): unknown {
+    if (Array.isArray(value)) return this.#list(value, depth)
+    if (isPlainObject(value)) return this.#fields(value as Record<string, unknown>, depth)
+    return objectLeaf(value, 'state') ?? (isInstance(value, Map) ? this.#map(value, depth) : UNFIT)
+  }
+
+  #list(items: unknown[], depth: number): unknown {
+    const { length } = items
+    let fitted = isOf(items, Array) ? items : []
+    for (let i = 0; i < length; i++) {
+      const isComputed = getterOf.call(items, i) !== undefined
+      const given = items[i]
+      const item = this.fit(given, depth)
+      if (item === UNFIT || (item === undefined && !(i in items))) return UNFIT
+      if (fitted === items && !isComputed && Object.is(item, given)) continue
+      if (length > MAX_COPIES) return UNFIT
+      if (fitted === items) fitted = firstItems(items, i)
+      fitted[i] = item
+    }
+    return fitted
+  }
+
+  #fields(value: Record<string, unknown>, depth: number): unknown {
+    if (prototypeOf(value) === null) return UNFIT
+    let isAsIs = isOf(value, Object) && value['hasOwnProperty'] === hasOwnProperty
+    let count = 0
+    for (const key in value) {
+      if (!hasOwnProperty.call(value, key)) continue
+      if (++count > WHOLE_FIELDS || isReserved(key) || hasLoneSurrogate(key)) return UNFIT
+      isAsIs &&= getterOf.call(value, key) === undefined
+    }
+    let fitted = isAsIs ? value : { ...value }
+    for (const key in fitted) {
+      if (!hasOwnProperty.call(fitted, key)) continue
+      const given = fitted[key]
+      const item = this.fit(given, depth)
+      if (item === UNFIT) return UNFIT
+      if (Object.is(item, given)) continue
+      if (fitted === value) fitted = { ...value }
+      fitted[key] = item
+    }
+    return fitted
+  }
+
+  #map(map: Map<unknown, unknown>, depth: number): unknown {
+    let fitted = isOf(map, Map) && !Object.hasOwn(map, Symbol.iterator) ? map : new Map()
+    let count = 0
+    for (const pair of map) {
+      const key = this.fit(pair[0], depth)
+      const item = key === UNFIT ? UNFIT : this.fit(pair[1], depth)
+      if (item === UNFIT) return UNFIT
+      count++
+      if (fitted === map && Object.is(key, pair[0]) && Object.is(item, pair[1])) continue
+      if (map.size > MAX_COPIES) return UNFIT
+      if (fitted === map) fitted = firstPairs(map, count - 1)
+      fitted.set(key, item)
+    }
+    return fitted
+  }
+}
+
+/** msgpackr knows a class by `constructor`, and so misses a subclass and another realm. */
+const isOf = (value: object, type: { readonly prototype: unknown }): boolean =>
+  prototypeOf(value) === type.prototype && value.constructor === type
+
+/** The copy has room for all items, because growing would take several times their size. */
+function firstItems(items: readonly unknown[], count: number): unknown[] {
+  const copy = new Array<unknown>(items.length)
+  for (let i = 0; i < count; i++) copy[i] = items[i]
+  return copy
+}
+
+function firstPairs(map: ReadonlyMap<unknown, unknown>, count: number): Map<unknown, unknown> {
+  const copy = new Map<unknown, unknown>()
+  for (const [key, item] of map) {
+    if (copy.size === count) break
+    copy.set(key, item)
+  }
+  return copy
+}
