@@ -127,7 +127,10 @@ export const nodeFileSystem = fileSystemOn(logThread)
 export const backgroundFileSystem = fileSystemOn(backgroundThread)
 
 /** The same for files that stay open. A thread lives as long as its files, so the log's thread opens and closes them. */
-export const snapshotFileSystem: FileSystem = { ...backgroundFileSystem, open: nodeFileSystem.open }
+export const snapshotFileSystem: FileSystem = {
+  ...backgroundFileSystem,
+  open: (path, flags) => nodeFileSystem.open(path, flags),
+}
 
 /** For tools that no node waits for. */
 export const poolFileSystem = fileSystemOn(alignedPool)

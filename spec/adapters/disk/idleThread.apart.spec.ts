@@ -99,7 +99,7 @@ it.each([
   const { append, close } = appender()
   await append('a')
   endIdleTime()
-  vi.spyOn(threads, 'Worker').mockImplementation(create as never)
+  vi.spyOn(threads, 'Worker').mockImplementation(create)
   await append('b')
   await append('c')
   expect(close()).toBe('abc')
