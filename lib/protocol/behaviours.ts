@@ -67,6 +67,8 @@ const BEHAVIOURS = {
   rulesByLevel: 'hasAllBehaviours',
   /** `memory()` keeps the bookmark also within a `pipe`, so that no save has to. */
   pipedBookmarks: 'hasAllBehaviours',
+  /** A restore and a replay watch the heap: they drop the old state, rest and warn where it is short. */
+  frugalRestores: 'hasAllBehaviours',
   /** A repair warns if its storage cannot keep a backup. */
   unkeptStateNotices: 'hasAllBehaviours',
   /** `upgrade` asks the members before it refuses a version, also if none is known to have newer code. */

@@ -99,6 +99,8 @@ export type Event =
     })
   /** The state machine gives no snapshot of its present state. */
   | { readonly type: 'captureRefused'; readonly at: Millis; readonly error: Error }
+  /** The state machine has no memory for its old state beside the one that it restores. */
+  | { readonly type: 'stateDropWanted'; readonly at: Millis }
   /** The state machine has restored a chunk of the snapshot that ends with the entry at `index`. */
   | {
       readonly type: 'pieceRestored'

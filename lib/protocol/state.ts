@@ -108,6 +108,8 @@ export interface SnapshotState {
   readonly receiving: SnapshotReceipt | undefined
   /** The snapshot that the state machine is loading. No entry is applied meanwhile. */
   readonly restoring: SnapshotRestore | undefined
+  /** Memory is short, so the machine drops its old state before the restore ends. Nothing may read it. */
+  readonly isStateDropped?: boolean
   /** Callers who asked for a snapshot. */
   readonly waiting: readonly SnapshotTicket[]
   /** The disk had no space for a snapshot: the next one starts at this time. */

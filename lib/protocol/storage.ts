@@ -135,6 +135,8 @@ export interface ChunkRead {
   readonly isLast: boolean
   /** With the last chunk: CRC-32 of the whole snapshot. */
   readonly checksum: number | undefined
+  /** With the first of several chunks: bytes of the whole snapshot. Without it, a start cannot tell how much memory it needs. */
+  readonly size?: number
 }
 
 /** `warn` deserves a look, and after `error` this server fails its callers until somebody acts. */

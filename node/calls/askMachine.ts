@@ -1,13 +1,14 @@
-import { concatMap, defer, Observable, take, throwIfEmpty, type SchedulerLike } from 'rxjs'
+import { concatMap, defer, filter, Observable, take, throwIfEmpty, type SchedulerLike } from 'rxjs'
 import { Stopped } from '../../lib/protocol/errors.ts'
+import type { State } from '../../lib/protocol/state.ts'
 import type { NodeTools } from '../../lib/types/toolTypes.ts'
 import type { MachineDriver } from '../machines/driver.ts'
 import { failUnlessStarted, type StartState } from './failUnlessStarted.ts'
 
 /** Creates `node.tools.askMachine`. */
 export function createAskMachine(
-  core: StartState & { readonly steps$: Observable<unknown> },
-  driver: Pick<MachineDriver<unknown, unknown>, 'query' | 'released'>,
+  core: StartState & { readonly steps$: Observable<unknown>; readonly state$: Observable<State> },
+  driver: Pick<MachineDriver<unknown, unknown>, 'query' | 'released' | 'reducer'>,
   turnScheduler: SchedulerLike,
 ): NodeTools['askMachine'] {
   const steps$ = new Observable((subscriber) => {
@@ -18,11 +19,17 @@ export function createAskMachine(
     take(1),
     throwIfEmpty(() => new Stopped('none')),
   )
+  const restored$ = core.state$.pipe(
+    filter(({ snapshots }) => snapshots.isStateDropped !== true),
+    take(1),
+    throwIfEmpty(() => new Stopped('none')),
+  )
   const hasDatabase = driver.released !== undefined
   return (query) => {
     const answer$ = new Observable((subscriber) => driver.query(query, subscriber))
-    return defer(() =>
-      hasDatabase && !core.isStarted ? started$.pipe(concatMap(() => answer$)) : answer$,
-    )
+    return defer(() => {
+      if (driver.reducer?.isDropped()) return restored$.pipe(concatMap(() => answer$))
+      return hasDatabase && !core.isStarted ? started$.pipe(concatMap(() => answer$)) : answer$
+    })
   }
 }

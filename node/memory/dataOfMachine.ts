@@ -44,6 +44,7 @@ export class DataOfMachine {
 
   /** Whether commands are declared with `grows`, or the services hold these bytes. */
   canRefuse(bytes: number): boolean {
+    if (this.driver.reducer?.isDropped() === true) return true
     const { growth } = this.machine
     return this.declares || (growth?.heldIn(this.driver.reducer!.view().state) ?? 0) >= bytes
   }

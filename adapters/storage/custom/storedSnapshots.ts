@@ -111,6 +111,7 @@ export class StoredSnapshots {
     const bytes = stored.subarray(offset - start)
     const isLast = offset + bytes.length === latest.end
     const checksum = isLast ? latest.checksum : undefined
-    return { type: 'chunkRead', reader, index, offset, bytes, isLast, checksum }
+    const size = offset === 0 && !isLast && { size: latest.end }
+    return { type: 'chunkRead', reader, index, offset, bytes, isLast, checksum, ...size }
   }
 }

@@ -41,7 +41,7 @@ import type { Capture, Snapshots } from '../../../operators/engine/effects/snaps
 
 /** The state machine with its present state. Nothing else in a node changes in place. */
 export interface Application<Q, A> extends Required<Snapshots> {
-  /** The present state, and the last entry in it. */
+  /** The present state, and the last entry in it. The state is `undefined` while it is dropped. */
   readonly view: { readonly index: Index; readonly state: unknown }
   /**
    * Applies the commands of a committed batch in order. A command that throws changes nothing. Returns no results for a
@@ -58,6 +58,12 @@ export interface Application<Q, A> extends Required<Snapshots> {
   isWitness: boolean
   readonly failures: SavedFailures
   readonly commands: Pick<DecodedCommands<unknown>, 'release'>
+  /** Leaves the old state to the garbage collector. Until a restore has ended, each use of the state throws `error`. */
+  readonly dropState: (error: Error) => void
+  /** That error, while the state is dropped. */
+  readonly dropped: Error | undefined
+  /** The length of the piece that the restore has begun to read, and has yet to decode. */
+  readonly pendingBytes: number
   /** The pieces of the present state. */
   readonly pieces: () => SnapshotPieces
   /** What a snapshot or a backup says about them. */
@@ -68,6 +74,8 @@ interface ApplicationOptions {
   readonly onStateAlone?: (index: Index) => void
   readonly versionCheck?: VersionCheck
   readonly recordsForms?: boolean
+  /** Gets a piece that is larger than a chunk, before it is decoded. */
+  readonly onLargePiece?: (bytes: Uint8Array) => void
   readonly report?: (code: string, message: string) => void
 }
 
@@ -94,7 +102,8 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   readonly failures = new SavedFailures()
   /** A witness has no state to upgrade. */
   isWitness = false
-  #state: S
+  dropped: Error | undefined
+  #held: S | undefined
   #facts = noFacts()
   #position: Position = { index: 0, term: 0 }
   #restoring: RestoringState | undefined
@@ -126,6 +135,26 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     this.#state = copyState(machine.initial)
   }
 
+  get #state(): S {
+    if (this.dropped !== undefined) throw this.dropped
+    return this.#held as S
+  }
+
+  set #state(state: S) {
+    this.#held = state
+  }
+
+  readonly dropState = (error: Error): void => {
+    this.dropped = error
+    this.#held = undefined
+    // A machine may keep its drafts under this key.
+    this.#run = {}
+  }
+
+  get pendingBytes(): number {
+    return this.#restoring?.decoder.pendingBytes ?? 0
+  }
+
   get facts(): Facts {
     return this.#facts
   }
@@ -138,7 +167,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   }
 
   get view(): Application<Q, A>['view'] {
-    return { index: this.#position.index, state: this.#state }
+    return { index: this.#position.index, state: this.#held }
   }
 
   readonly apply = (batch: Batch): AppliedBatch => {
@@ -323,7 +352,8 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
       )
     }
     if (offset === 0 || this.#restoring === undefined) {
-      this.#restoring = { mark, decoder: new ChunkDecoder(), factsReader: new FactsReader() }
+      const decoder = new ChunkDecoder(this.options.onLargePiece)
+      this.#restoring = { mark, decoder, factsReader: new FactsReader() }
       this.#finishing = undefined
     }
     const restoring = this.#restoring
@@ -353,6 +383,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
       warn: (message) => this.options.report?.('restore-differs', message),
     })
     this.#state = state as S
+    this.dropped = undefined
     this.#facts = factsReader.facts(mark.index, { partVersions: restoring.partVersions })
     if (this.#probe().probe !== factsReader.first?.probe) this.#facts.fingerprints = []
     this.isWitness = isWitness

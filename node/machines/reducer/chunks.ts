@@ -97,6 +97,13 @@ export class ChunkDecoder {
   /** Bytes that `#part` needs: its length first, then the whole piece. */
   #wanted = LENGTH_BYTES
 
+  constructor(private readonly onLargePiece?: (bytes: Uint8Array) => void) {}
+
+  /** The length of the piece that continues in the next chunk. */
+  get pendingBytes(): number {
+    return this.#wanted - LENGTH_BYTES
+  }
+
   /** Returns the pieces that end in this chunk. */
   decode(bytes: Uint8Array): unknown[] {
     const pieces: unknown[] = []
@@ -128,7 +135,9 @@ export class ChunkDecoder {
   }
 
   #finishPart(): readonly unknown[] {
-    const pieces = this.#decoder.decode(this.#part.subarray(LENGTH_BYTES, this.#size))
+    const bytes = this.#part.subarray(LENGTH_BYTES, this.#size)
+    if (bytes.length > CHUNK_BYTES) this.onLargePiece?.(bytes)
+    const pieces = this.#decoder.decode(bytes)
     if (this.#part.length > CHUNK_BYTES) this.#part = new Uint8Array(0)
     this.#size = 0
     this.#wanted = LENGTH_BYTES

@@ -20,7 +20,7 @@ type Checked<Q, A> = Pick<Application<Q, A>, 'apply' | 'query'>
 export function checkMutations<Q, A>(
   application: Checked<Q, A> & Pick<Application<Q, A>, 'view'>,
   { strict, notices }: PurityCheckOptions,
-): Checked<Q, A> {
+): Checked<Q, A> & { readonly forgetState?: () => void } {
   if (!(strict ?? !isInProduction())) return application
   let watches: (Watch | undefined)[] = []
   let [batches, queries] = [0, 0]
@@ -30,6 +30,7 @@ export function checkMutations<Q, A>(
     notices.isObserved &&
     (strict === true || count <= FIRST_RUNS || count % 100 === 0)
   return {
+    forgetState: () => void (watches = []),
     apply(batch) {
       if (watches.some((hasChanged) => hasChanged?.())) {
         hasWarned = true

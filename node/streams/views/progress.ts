@@ -6,9 +6,10 @@ import type { View } from '../../machines/driver.ts'
 import { sequence } from '../sequence.ts'
 import { isReadable, isRepairedAfter, Pace, whileRunning, type Source } from '../source.ts'
 
-const readableIndex = (state: State) => (isReadable(state) ? state.appliedIndex : undefined)
+const readableIndex = (state: State) =>
+  isReadable(state) ? state.appliedIndex : state.snapshots.isStateDropped === true
 
-/** Emits when the node has applied more, and when it begins or ceases to be readable. Errors with `NoState` at a witness. */
+/** Emits when the node has applied more, begins or ceases to be readable, or drops its state. Errors with `NoState` at a witness. */
 export const progressOf = (source: Source): Observable<void> =>
   sequence<void>(function* (output) {
     const [{ core }, pace] = [source, new Pace(source)]

@@ -11,6 +11,7 @@ import { contentOf, isSameContent, latestContent, type Content } from '../conten
 import { flatten } from '../flatten.ts'
 import { ownResult, resultView, type ResultView } from '../resultViews.ts'
 import { isRepairedAfter } from '../source.ts'
+import { isCheapToKeep } from './cheapToKeep.ts'
 import { titleOfQuery } from './purityAudit.ts'
 import type { ViewQueue } from './queue.ts'
 import { Reader } from './reader.ts'
@@ -117,6 +118,14 @@ export class QueryReader extends Reader {
       if (isComparable && queue.refresh() !== undefined) use(withItems(result))
     }
     this.#ask(compare, driver.reducer ? use : noop)
+  }
+
+  forgetState(): void {
+    if (!isCheapToKeep(this.#content)) this.#content = undefined
+    for (const recipient of this.#recipients) {
+      if (!isCheapToKeep(recipient.content)) recipient.content = undefined
+      if (!isCheapToKeep(recipient.last)) recipient.last = undefined
+    }
   }
 
   fail(error: unknown): void {

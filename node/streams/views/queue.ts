@@ -189,7 +189,8 @@ export class ViewQueue {
   /** Wakes the readers that the latest changes affect. Returns the view for a run, or `undefined` if none may be shown now. */
   refresh(): View | undefined {
     const { core } = this.source
-    if (this.#readers.size === 0 || !canRead(core, 0)) return void (this.#era = [])
+    if (this.#readers.size === 0) return void (this.#era = [])
+    if (!canRead(core, 0)) return void this.#suspend()
     const next = (this.#nextView ??= this.viewsOf(this.source))(this.#view)
     if (next !== undefined) this.#advance(next)
     return this.#view && !isRepairedAfter(this.source, this.#view.index) ? this.#view : undefined
@@ -200,6 +201,22 @@ export class ViewQueue {
     const view = this.refresh()
     if (view !== undefined && !this.#isWorking && this.#pause === undefined) this.#slice(view)
     this.#worked$.next()
+  }
+
+  /** No view may be shown. Where a restore drops the old state, nothing here may keep that alive. */
+  #suspend(): void {
+    const { core } = this.source
+    this.#era = []
+    if (this.#nextView === undefined || core.failure || !core.state.snapshots.isStateDropped) return
+    this.#wakeInOrder([...this.#readers])
+    for (const reader of this.#readers) reader.forgetState()
+    this.#forgetViews()
+  }
+
+  #forgetViews(): void {
+    this.#deliveries.clear()
+    this.#sleepers = new Sleepers()
+    this.#view = this.#nextView = undefined
   }
 
   #advance(view: View): void {
@@ -310,9 +327,7 @@ export class ViewQueue {
     this.#start?.unsubscribe()
     this.#overdue?.unsubscribe()
     this.#start = this.#overdue = undefined
-    this.#deliveries.clear()
-    this.#sleepers = new Sleepers()
-    this.#view = this.#nextView = undefined
+    this.#forgetViews()
     this.#era = []
   }
 

@@ -22,5 +22,7 @@ export abstract class Reader {
   abstract run(view: View): void
   /** Reads for an audit, and emits nothing. An error counts as the result. */
   abstract reread(view: View, use: (result: unknown) => void): void
+  /** Lets go of what it keeps of the state, which a restore has dropped. */
+  abstract forgetState(): void
   abstract fail(error: unknown): void
 }

@@ -4,6 +4,7 @@ import type { Index } from '../../../lib/protocol/types.ts'
 import type { MachineStreams } from '../../../lib/types/streams.ts'
 import type { View } from '../../machines/driver.ts'
 import type { Source } from '../source.ts'
+import { isCheapToKeep } from './cheapToKeep.ts'
 import { reportedViews } from './progress.ts'
 import { ViewQueue } from './queue.ts'
 import { Reader } from './reader.ts'
@@ -45,6 +46,8 @@ export function createSelect<S>(
 
 class SelectorReader<T> extends Reader {
   #emitted: T | typeof NONE = NONE
+  /** A large value that it has emitted before a restore dropped the state. A constant of the application stays alive. */
+  #dropped: WeakRef<T & object> | undefined
   /** What the last run has got. A reader that can sleep for long keeps no old state. */
   #input: unknown = NONE
 
@@ -71,6 +74,8 @@ class SelectorReader<T> extends Reader {
     if (index < this.first || Object.is(input, this.#input))
       return void queue.sleep(this, index, { result: undefined })
     const result = selector(state)
+    if (this.#dropped !== undefined) this.#emitted = this.#dropped.deref() ?? NONE
+    this.#dropped = undefined
     const isNew = this.#emitted === NONE || !isEqual(this.#emitted, result)
     this.#input = queue.sleep(this, index, { result }, selector) ? NONE : input
     queue.slowViews.onResult(isNew)
@@ -83,6 +88,13 @@ class SelectorReader<T> extends Reader {
     } catch (error) {
       use(error)
     }
+  }
+
+  forgetState(): void {
+    if (typeof this.#input === 'object') this.#input = NONE
+    if (isCheapToKeep(this.#emitted)) return
+    this.#dropped = new WeakRef(this.#emitted as T & object)
+    this.#emitted = NONE
   }
 
   fail(error: unknown): void {

@@ -19,12 +19,15 @@ const MAX_APPLY_MS = 10
  * apply    --s-------u---
  * ```
  *
+ * `restAfter` gets the time that a slice took, and returns the pause before the next one.
+ *
  * Completes with the steps. Errors if `applyBatch` throws, which stops the node. An error of the application's own
  * `apply` is a result, and does not.
  */
 export function apply(
   applyBatch: (batch: Batch) => AppliedBatch,
   scheduler: SchedulerLike = monotonicScheduler,
+  restAfter: (took: Millis) => Millis = () => 0,
 ): OperatorFunction<Step, Event> {
   return (steps) =>
     new Observable<Event>((subscriber) => {
@@ -42,7 +45,7 @@ export function apply(
         } catch (error) {
           return subscriber.error(error)
         }
-        if (backlog.length > 0) nextSlice = scheduler.schedule(applySlice)
+        if (backlog.length > 0) nextSlice = scheduler.schedule(applySlice, restAfter(took))
         const index = lastIndexOf(batches.at(-1)!.batch)
         // Marble tests of this operator compare whole events, and their time stands still.
         subscriber.next(

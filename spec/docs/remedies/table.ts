@@ -46,7 +46,7 @@ export const withoutAdvice: readonly Key[] = [
   ...keys(
     'notice',
     `leader-known cluster-identified cluster-joined torn-tail space-again descriptor-again memory-freed memory-normal listening
-     peer-connected peer-down queue-overflow peer-equal equal-again state-copied state-kept replay-unconfirmed database-unconfirmed machine-failed
+     peer-connected peer-down queue-overflow peer-equal equal-again state-copied state-dropped state-kept replay-unconfirmed database-unconfirmed machine-failed
      consumer-overlaps upgrade-refused backup-lacks-commits members-healed role-changed leader-lost joining joined
      address-changed member-file-failed access-file-read below-limit leadership-transferred snapshot-taken snapshot-failed`,
   ),

@@ -162,7 +162,8 @@ export class SnapshotStore {
     const isLast = offset + bytes.length === newest.size
     if (isLast) this.#readers.delete(reader)
     const checksum = isLast ? newest.checksum : undefined
-    return { type: 'chunkRead', reader, index, offset, bytes, isLast, checksum }
+    const size = offset === 0 && !isLast && { size: newest.size }
+    return { type: 'chunkRead', reader, index, offset, bytes, isLast, checksum, ...size }
   }
 
   async #write(chunk: WriteChunk): Promise<(ChunkRefused | ChunkWritten | Notice)[]> {

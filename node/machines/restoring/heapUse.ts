@@ -1,0 +1,43 @@
+import { Observable } from 'rxjs'
+import { gaugeOfProcess } from '../../memory/gauge.ts'
+
+/** What a restore and a replay know of their memory, in bytes. Each figure includes garbage. */
+export interface HeapUse {
+  /** Where V8 ends the thread. */
+  readonly limit: number
+  /** All objects. The young ones of a restore survive, and can outgrow a small heap by themselves. */
+  used(): number
+  /** The objects outside the young generation. */
+  lasting(): number
+  /** The share of its container that the process would take with so many bytes more. */
+  containerShare(more: number): number
+  /** Emits soon after each full collection of garbage. It starts none, because V8 gives up after too many. */
+  readonly collected$: Observable<void>
+}
+
+export function heapUseOfProcess(): HeapUse | undefined {
+  const gauge = gaugeOfProcess()
+  if (gauge === undefined) return undefined
+  return {
+    limit: gauge.limits.heap,
+    used() {
+      const { heap, young } = gauge.read()
+      return heap + young
+    },
+    lasting: () => gauge.read().heap,
+    containerShare: (more) => (gauge.read().container + more) / gauge.limits.container,
+    collected$,
+  }
+}
+
+/** Only a full collection finalizes an object. */
+const collected$ = new Observable<void>((subscriber) => {
+  const registry = new FinalizationRegistry<void>(() => {
+    if (subscriber.closed) return
+    registry.register({})
+    subscriber.next()
+  })
+  registry.register({})
+  // A registry that nothing refers to would be collected itself.
+  return () => void registry.unregister(subscriber)
+})
