@@ -2,12 +2,13 @@ import { BehaviorSubject, defer, first, map, of, switchMap, tap } from 'rxjs'
 import type { Observable, SchedulerLike } from 'rxjs'
 import type { Event } from '../../lib/protocol/events.ts'
 import { bytesAfter } from '../../lib/protocol/log.ts'
+import { serversOf } from '../../lib/protocol/members.ts'
 import type { State } from '../../lib/protocol/state.ts'
 import type { MemoryUsage } from '../../lib/types/toolTypes.ts'
 import type { MachineDriver } from '../machines/driver.ts'
 import type { Reporting } from '../notices/notices.ts'
 import { DataOfMachine } from './dataOfMachine.ts'
-import type { Gauge } from './gauge.ts'
+import { gaugeOfProcess, SHARES_HOST } from './gauge.ts'
 import { describeLargest } from './largest.ts'
 import { MemoryWatch } from './memoryWatch.ts'
 import { reportRoom, withNotices } from './reportMemory.ts'
@@ -31,15 +32,19 @@ export interface Memory {
 
 /** Joins the watch with a node's machine, its notices and its reducer. */
 export function createMemory(
-  machine: object,
+  options: { readonly machine: object; readonly scheduler?: unknown },
   driver: MachineDriver<never, unknown>,
   { full$, scheduler, notices }: Settings,
   core: () => { readonly state: State; readonly state$: Observable<State> },
-  gauge: Gauge | undefined,
 ): Memory {
+  const { machine } = options
+  // The watch begins before the node has members.
+  let processes = 1
+  const gauge = options.scheduler === undefined ? gaugeOfProcess(() => processes) : undefined
   const data = new DataOfMachine(machine, driver)
   const applied = () => {
-    const { disk, snapshots, appliedIndex } = core().state
+    const { disk, snapshots, appliedIndex, members } = core().state
+    if (SHARES_HOST in options) processes = Math.max(1, serversOf(members).length)
     return disk.isLoaded && snapshots.restoring === undefined ? appliedIndex : undefined
   }
   const watch =

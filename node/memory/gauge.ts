@@ -24,14 +24,23 @@ export interface Gauge {
 /** What Node.js needs beside heap and buffers: stacks, threads and the allocator. */
 const NATIVE_BYTES = 48 * 2 ** 20
 
-/** There is none in a browser, in Bun and in Deno. */
-export function gaugeOfProcess(): Gauge | undefined {
+/** An option of `raft()` for `sameHost`: all members share this container. */
+export const SHARES_HOST: unique symbol = /* @__PURE__ */ Symbol.for('rxraft.sharesHost')
+
+/** The container is for so many `processes` like this one. There is no gauge in a browser, in Bun and in Deno. */
+export function gaugeOfProcess(processes = () => 1): Gauge | undefined {
   const { getBuiltinModule, versions } = (globalThis.process ?? {}) as Partial<NodeJS.Process>
   if (getBuiltinModule === undefined || versions?.['bun'] || versions?.['deno']) return undefined
   const v8 = getBuiltinModule('node:v8')
-  const container = Math.min(containerBytes(), getBuiltinModule('node:os').totalmem())
+  const whole = Math.min(containerBytes(), getBuiltinModule('node:os').totalmem())
+  const limits = {
+    heap: heapLimit(),
+    get container() {
+      return whole / processes()
+    },
+  }
   return {
-    limits: { heap: heapLimit(), container },
+    limits,
     read() {
       let [heap, young, reserved] = [0, 0, NATIVE_BYTES]
       for (const space of v8.getHeapSpaceStatistics()) {
@@ -42,7 +51,7 @@ export function gaugeOfProcess(): Gauge | undefined {
       }
       // The resident size would count memory that the allocator keeps after a delete.
       const estimate = heap + reserved + v8.getHeapStatistics().external_memory
-      const isNear = estimate > container / 2
+      const isNear = estimate > limits.container / 2
       const total = isNear ? Math.min(estimate, process.memoryUsage.rss()) : estimate
       return { heap, young, container: total }
     },

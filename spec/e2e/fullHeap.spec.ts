@@ -1,6 +1,10 @@
 import { expect, it } from 'vitest'
+import { compile } from '../../tools/rig/bundle.ts'
+import { startNode } from '../../tools/rig/child.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
-import { releaseUnless } from '../support/releaseTier.ts'
+import { newDirectory } from '../extensions/replica/support.ts'
+import { forTest } from '../support/forTest.ts'
+import { RELEASE, releaseUnless } from '../support/releaseTier.ts'
 import type { Kind } from './fullHeap/replica.ts'
 import { fill, replicas, type Running } from './fullHeap/replicas.ts'
 
@@ -29,7 +33,6 @@ for (const heap of [64, 256]) {
         const first = await startAll()
         if (kind.includes('consumer')) for (const it of first) await it.call('consume')
         const { added, next, refusal } = await fill(first[1]!, kind)
-        console.log('DEBUG', kind, added, refusal, await Promise.all(first.map((it) => it.call('memory'))), new Date())
         // Schedules have a lower limit, which leaves room for their jobs.
         const code = kind === 'schedules' ? 'config' : 'no-space'
         expect(refusal).toMatchObject({ code, outcome: 'none' })
@@ -39,19 +42,18 @@ for (const heap of [64, 256]) {
         const [a, b, old] = (await startAll()) as [Running, Running, Running]
         const count = await a.call('count', kind)
         expect(count).toBeGreaterThanOrEqual(added)
-        console.log('DEBUG restarted', await a.call('memory'), new Date())
 
+        // The new disk then gets the state as a snapshot.
+        for (const it of [a, b]) await it.call('snapshot')
         await old.end()
         const c = start(2, 'new')
         await c.call('ready')
         expect(await c.call('count', kind)).toBe(count)
-        console.log('DEBUG replaced', await c.call('memory'), new Date())
 
-        for (let from = 0; from < count / 5; ) from = await b.call('remove', kind, from, 4)
+        for (let from = 0; from < count / 5;) from = await b.call('remove', kind, from, 4)
         for (const [i, it] of [a, b, c].entries()) await whenAccepted(it, kind, next + 1000 * i)
         expect([a, b, c].map((it) => it.isRunning)).toEqual([true, true, true])
         expect(processes.report()).not.toMatch(/FATAL|ExperimentalWarning/)
-        console.log('DEBUG', processes.report(), new Date())
       },
     )
   }
@@ -59,7 +61,7 @@ for (const heap of [64, 256]) {
 
 it(
   'a follower with a small heap has the others refuse, in its name, and lives',
-  { ...releaseUnless(false), timeout: TIMEOUT },
+  { ...RELEASE, timeout: TIMEOUT },
   async () => {
     const { startAll } = await replicas([1024, 1024, 64])
     const [a, b, small] = (await startAll()) as [Running, Running, Running]
@@ -70,5 +72,22 @@ it(
     await a.call('remove', 'wide rows', 0, 20)
     await whenAccepted(b, 'wide rows', next)
     expect(small.isRunning).toBe(true)
+  },
+)
+
+// The most that 0.7 restarts: see docs/internals/memory.md.
+it.for([
+  [64, 0.92],
+  [256, 0.95],
+] as const)(
+  'a steady program of 0.7 in a heap of %i MiB is never refused at the share %f',
+  { ...RELEASE, timeout: TIMEOUT },
+  async ([heap, share]) => {
+    const program = compile('spec/e2e/fullHeap/steady.ts', { rxraft: 'sources' })
+    const args = [program, newDirectory(), String(share * heap * 2 ** 20)]
+    const child = forTest(startNode(['--expose-gc', `--max-old-space-size=${heap}`, ...args]))
+    expect(await child.exited, child.output()).toMatchObject({ code: 0 })
+    expect(JSON.parse(child.stdout)).toMatchObject({ isFull: false })
+    expect(child.stderr).not.toContain('is full')
   },
 )

@@ -54,7 +54,10 @@ const mails = coordinator.queue<number>('mails')
 
 const STEP = 250
 
-const textOf = (number: number): string => `customer-${number}@example.com`
+/** Longer texts fill a large heap sooner. */
+const DOMAIN = `${'mail.'.repeat(node.tools.memory()!.size > 2 ** 27 ? 80 : 0)}example.com`
+
+const textOf = (number: number): string => `customer-${number}@${DOMAIN}`
 const numbers = (from: number, length = STEP) => Array.from({ length }, (_, i) => from + i)
 const each = (from: number, call: (number: number) => Promise<unknown>) =>
   Promise.all(numbers(from).map(call))
@@ -108,9 +111,8 @@ const refusalOf = (error: unknown) => {
 }
 
 const functions = {
-  ready: () => node.ready({ timeout: Infinity }).then(() => node.id),
-  memory: () => node.tools.memory()!,
-  voters: async () => (await firstValueFrom(node.members$)).voters,
+  ready: () => node.ready().then(() => node.id),
+  snapshot: () => node.promises.snapshot(),
   consume: () => void node.consume('stuck', () => new Promise(() => {}), { after: 0 }).subscribe(),
   /** Stops at a refusal, or after `steps`. Several steps are under way at once, as in a busy application. */
   async add(kind: Kind, from: number, steps: number) {

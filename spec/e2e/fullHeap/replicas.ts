@@ -35,7 +35,7 @@ export async function replicas(heaps: readonly number[]) {
 
 /** Adds in portions, because a call has a time limit. */
 export async function fill(replica: Running, kind: Kind) {
-  for (let [from, added] = [0, 0]; ; ) {
+  for (let [from, added] = [0, 0]; ;) {
     const portion = await replica.call('add', kind, from, 20)
     ;[from, added] = [portion.next, added + portion.added]
     if (portion.refusal !== undefined) return { ...portion, added, refusal: portion.refusal }

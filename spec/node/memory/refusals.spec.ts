@@ -4,9 +4,10 @@ import type { RaftNode, Status } from 'rxraft'
 import { connect } from 'rxraft/client'
 import { serveClients } from 'rxraft/client/server'
 import { coordinate, coordination } from 'rxraft/coordination'
+import { SHARES_HOST } from 'rxraft/internal'
 import { propose } from 'rxraft/operators'
-import type { NetworkOptions } from 'rxraft/transport/memory'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { network, type NetworkOptions } from 'rxraft/transport/memory'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { freePort } from '../../../tools/rig/ports.ts'
 import { released } from '../../../tools/rig/released.ts'
@@ -120,6 +121,24 @@ describe('while the application of a voter reports that it is full', () => {
     await report(true)
     expect(await apply('a', PUT)).toBe(1)
   })
+})
+
+it('the servers of `sameHost` share their container', async () => {
+  pretendHeap(() => 1)
+  const container = vi.spyOn(process, 'constrainedMemory').mockReturnValue(300 * 2 ** 20)
+  onTestFinished(() => container.mockRestore())
+  const options = {
+    id: 'a',
+    members: [...'abc'],
+    transport: network().join('a'),
+    log: false as const,
+  }
+  const node = raft({ ...options, machine: counter, ...{ [SHARES_HOST]: true } })
+  const running = node.connect()
+  onTestFinished(() => running.unsubscribe())
+  await expect
+    .poll(() => node.tools.memory())
+    .toMatchObject({ size: 100 * 2 ** 20, kind: 'container' })
 })
 
 describe('a server whose heap fills', () => {
