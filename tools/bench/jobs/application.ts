@@ -1,7 +1,7 @@
 // A process of an application: it adds jobs, works on them, or holds something until it is killed.
 import { answerCalls } from '../../rig/calls.ts'
 import { connectTo } from '../../rig/jobs/connect.ts'
-import { openQueue, type Target } from './queues.ts'
+import { openQueue, type JobQueue, type Target } from './queues.ts'
 
 export type Claim = 'job' | 'lock' | 'firing'
 
@@ -16,6 +16,12 @@ export interface Application {
     seconds: number,
     minJobs?: number,
   ) => Promise<Rates>
+  /** Starts a worker that adds the next job when it has ended one, as long as jobs are left. */
+  readonly relay: (name: string) => Promise<void>
+  /** Adds the first of so many jobs for the workers of `relay`. */
+  readonly begin: (jobs: number) => Promise<void>
+  /** Resolves if this process ends the last of those jobs. */
+  readonly end: () => Promise<void>
   readonly add: (name: string) => Promise<void>
   /** Resolves when this process has the claim, which it never gives back. A firing is due at `second` of a minute. */
   readonly hold: (claim: Claim, name: string, second: number) => Promise<void>
@@ -71,6 +77,27 @@ async function measure(
   }
 }
 
+let relayed: JobQueue | undefined
+let relayEnd = signal()
+
+async function relay(name: string): Promise<void> {
+  const queue = (relayed = await openQueue(target, name))
+  let left = 0
+  queue.work(
+    1,
+    (value) => Promise.resolve(void ({ left } = value as { left: number })),
+    () => {
+      // The next job comes in a turn of its own, as from a request.
+      if (left > 0) return void setImmediate(() => void begin(left))
+      relayEnd.resolve()
+      relayEnd = signal()
+    },
+  )
+}
+
+const begin = async (jobs: number): Promise<void> =>
+  void (await relayed!.add({ ...VALUE, left: jobs - 1 }))
+
 function signal(): { readonly promise: Promise<void>; readonly resolve: () => void } {
   let resolve!: () => void
   const promise = new Promise<void>((done) => (resolve = done))
@@ -106,5 +133,5 @@ async function add(name: string): Promise<void> {
   await queue.close()
 }
 
-answerCalls<Application>({ measure, add, hold })
+answerCalls<Application>({ measure, relay, begin, end: () => relayEnd.promise, add, hold })
 process.once('disconnect', () => process.exit())

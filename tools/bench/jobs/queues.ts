@@ -11,19 +11,27 @@ type Shop = ReturnType<typeof connectTo>['shop']
 
 /** Says which library a process uses, and where its servers are. */
 export interface Target {
-  readonly name: 'rxraft' | 'rxraft in a follower' | 'BullMQ' | 'pg-boss' | 'pg-boss with standby'
-  /** In a follower: the JSON of its `ServerConfig`. */
+  readonly name:
+    | 'rxraft'
+    | 'rxraft in a follower'
+    | 'rxraft in each replica'
+    | 'BullMQ'
+    | 'pg-boss'
+    | 'pg-boss with standby'
+  /** In a server: the JSON of its `ServerConfig`. */
   readonly address: string
   /** The directory in which BullMQ and pg-boss are installed. */
   readonly libraries: string
 }
+
+type Handle = (value: unknown) => Promise<void>
 
 /** The same queue in each library. */
 export interface JobQueue {
   add(value: object): Promise<unknown>
   addAll(values: readonly object[]): Promise<unknown>
   /** Runs jobs until `close`. Calls `onDone` for each one once its end is on disk. */
-  work(concurrency: number, handle: () => Promise<void>, onDone: () => void): void
+  work(concurrency: number, handle: Handle, onDone: () => void): void
   close(): Promise<unknown> | void
 }
 
@@ -36,6 +44,7 @@ export async function openQueue(target: Target, name: string): Promise<JobQueue>
     case 'rxraft':
       return rxraft((ownShop ??= connectTo(target.address).shop), name)
     case 'rxraft in a follower':
+    case 'rxraft in each replica':
       return rxraft((ownShop ??= startNode(target.address)), name)
     case 'BullMQ':
       return bullMq(load('bullmq') as BullMq, target.address, name)
@@ -61,7 +70,7 @@ async function rxraft(shop: Shop, name: string): Promise<JobQueue> {
     add: (value) => queue.add(value),
     addAll: (values) => queue.addAll(values.map((value) => ({ value }))),
     work: (concurrency, handle, onDone) =>
-      void queue.work(handle, { concurrency }).subscribe(onDone),
+      void queue.work(({ value }) => handle(value), { concurrency }).subscribe(onDone),
     close: noop,
   }
 }
@@ -81,7 +90,7 @@ interface BullMq {
   }
   readonly Worker: new (
     name: string,
-    handle: () => Promise<void>,
+    handle: (job: { data: unknown }) => Promise<void>,
     options: object,
   ) => {
     on(event: 'completed', listener: () => void): Closable
@@ -99,7 +108,7 @@ async function bullMq({ Queue, Worker }: BullMq, address: string, name: string):
     addAll: (values) => queue.addBulk(values.map((data) => ({ name: 'job', data }))),
     work(concurrency, handle, onDone) {
       const options = { connection, concurrency, removeOnComplete: { count: KEEP } }
-      opened.push(new Worker(name, handle, options).on('completed', onDone))
+      opened.push(new Worker(name, ({ data }) => handle(data), options).on('completed', onDone))
     },
     close: () => Promise.all(opened.map((item) => item.close())),
   }
@@ -111,7 +120,7 @@ type PgBoss = new (options: object) => {
   createQueue(name: string): Promise<unknown>
   send(name: string, data: object): Promise<unknown>
   insert(jobs: object[]): Promise<unknown>
-  fetch(name: string, options: object): Promise<{ id: string }[]>
+  fetch(name: string, options: object): Promise<{ id: string; data: unknown }[]>
   complete(name: string, ids: string[]): Promise<unknown>
 }
 
@@ -122,10 +131,10 @@ async function pgBoss(Boss: PgBoss, address: string, name: string): Promise<JobQ
   let isClosed = false
   let working: Promise<void> | undefined
   // `boss.work` fetches at most twice a second, which would measure only that pause.
-  async function work(batchSize: number, handle: () => Promise<void>, onDone: () => void) {
+  async function work(batchSize: number, handle: Handle, onDone: () => void) {
     while (!isClosed) {
       const jobs = await boss.fetch(name, { batchSize, priority: false })
-      await Promise.all(jobs.map(handle))
+      await Promise.all(jobs.map(({ data }) => handle(data)))
       await (jobs.length === 0
         ? sleep(10)
         : boss.complete(

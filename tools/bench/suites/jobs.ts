@@ -21,6 +21,9 @@ import { startNode, WITH_CHANNEL } from '../../rig/child.ts'
 const WORKERS = [1, 16, 256]
 /** V8 optimizes a function after thousands of runs, however long these take. */
 const WARM_UP_JOBS = 4_000
+/** Jobs of a run with a worker in each replica, for each second of `--seconds`. */
+const RELAY_JOBS = 300
+const RELAY_AIM = 0.4
 const MAX_TAKEOVER_MS = 500
 
 const OTHERS = [
@@ -31,8 +34,8 @@ const OTHERS = [
 
 /** By the case of rxraft: the rival in the metric `both`, and the least ratio to it. */
 const AIMS: Partial<Record<string, readonly [Target['name'], number]>> = {
-  'rxraft in a follower, 1 at a time': ['BullMQ', 0.35],
-  'rxraft, 1 at a time': ['BullMQ', 0.25],
+  'rxraft in a follower, 1 at a time': ['BullMQ', 0.4],
+  'rxraft, 1 at a time': ['BullMQ', 0.4],
   'rxraft, 16 at a time': ['BullMQ', 1],
   'rxraft, 256 at a time': ['BullMQ', 3],
 }
@@ -41,7 +44,7 @@ const AIMS: Partial<Record<string, readonly [Target['name'], number]>> = {
 interface Subject {
   readonly name: Target['name']
   /** Starts a process that uses it. */
-  start(): { readonly caller: Caller<Application>; kill(): unknown }
+  start(): { readonly caller: Caller<Application>; kill(): unknown; end(): unknown }
 }
 
 export const jobs: Suite = {
@@ -61,8 +64,9 @@ export const jobs: Suite = {
       start: () => {
         const args = [...nodeArgs, script, JSON.stringify({ name, address, libraries })]
         const child = startNode(args, WITH_CHANNEL).process
-        stops.push(() => child.connected && child.disconnect())
-        return { caller: new Caller<Application>(child), kill: () => child.kill('SIGKILL') }
+        const end = () => child.connected && child.disconnect()
+        stops.push(end)
+        return { caller: new Caller<Application>(child), kill: () => child.kill('SIGKILL'), end }
       },
     })
     try {
@@ -88,6 +92,16 @@ export const jobs: Suite = {
         stops.push(() => others.stop())
         const inside = subjectOf('rxraft in a follower', JSON.stringify(others.configOf('c')))
         yield* rates([inside, ...rivals], effort, [1])
+        await others.stop()
+      }
+      async function* inEachReplica(): AsyncGenerator<Result> {
+        const home = mkdtempSync(join(directory, 'replicas-'))
+        const { configOf } = await startCluster(home, { started: 0 })
+        const replicas = [...'abc'].map((id) =>
+          subjectOf('rxraft in each replica', JSON.stringify(configOf(id))),
+        )
+        const bullMq = rivals.find(({ name }) => name === 'BullMQ')
+        yield* relayRates(bullMq ? [replicas, [bullMq, bullMq, bullMq]] : [replicas], effort)
       }
       async function* throughClient(): AsyncGenerator<Result> {
         const cluster = await startCluster(directory, { nodeArgs })
@@ -107,7 +121,7 @@ export const jobs: Suite = {
         `Each rate follows a warm-up with the same load, of at least ${WARM_UP_JOBS} jobs and ${effort.warmup} s.`,
       )
       const results: Result[] = []
-      for (const part of [throughClient(), inFollower()]) {
+      for (const part of [inEachReplica(), throughClient(), inFollower()]) {
         for await (const result of part) {
           results.push(result)
           print(formatResults([result]))
@@ -157,6 +171,45 @@ async function* rates(
       yield* others
     }
   }
+}
+
+/** Three processes each have a worker, and the one that ends a job adds the next. So each job meets idle workers. */
+async function* relayRates(
+  groups: readonly (readonly Subject[])[],
+  { runs, seconds }: Effort,
+): AsyncGenerator<Result> {
+  const processes = groups.map((group) => group.map((subject) => subject.start()))
+  const name = newName()
+  await Promise.all(processes.flat().map(({ caller }) => caller.call('relay', name)))
+  async function rateOf(group: (typeof processes)[number], first: number, jobs: number) {
+    const ended = Promise.race(group.map(({ caller }) => caller.call('end')))
+    const began = performance.now()
+    await Promise.all([ended, group[first % group.length]!.caller.call('begin', jobs)])
+    return (1000 * jobs) / (performance.now() - began)
+  }
+  const measured = groups.map((): number[] => [])
+  // Each process has its part in the warm-up, and begins a run in its turn.
+  for (const group of processes)
+    for (const first of group.keys()) await rateOf(group, first, Math.ceil(WARM_UP_JOBS / 3))
+  for (let run = 0; run < runs; run++) {
+    for (const [i, group] of processes.entries())
+      measured[i]!.push(await rateOf(group, run, Math.ceil(RELAY_JOBS * seconds)))
+  }
+  // Their heartbeats would take time from the next cluster.
+  for (const started of processes.flat()) started.end()
+  const [ours, rival] = measured.map((values, i) =>
+    summarize({
+      suite: 'jobs',
+      case: `${groups[i]![0]!.name}, 3 workers, 1 at a time`,
+      metric: 'added and worked',
+      unit: 'jobs/s',
+      values,
+    }),
+  )
+  if (rival === undefined) return yield ours!
+  const baseline = { name: rival.case, values: rival.values }
+  yield summarize({ ...ours!, baseline, aim: { atLeast: RELAY_AIM } })
+  yield rival
 }
 
 async function* takeovers(

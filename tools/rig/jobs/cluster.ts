@@ -31,7 +31,7 @@ export interface JobCluster {
   stop(): Promise<unknown>
 }
 
-/** Starts processes that serve `rxraft/coordination`, and waits for a leader. */
+/** Starts processes that serve `rxraft/coordination`, and waits for a leader among them. */
 export async function startCluster(
   directory: string,
   {
@@ -67,7 +67,7 @@ export async function startCluster(
     )
   const stop = () => Promise.all(servers.map((server) => server.end('SIGTERM')))
   try {
-    await leader()
+    if (servers.length > 0) await leader()
   } catch (error) {
     await stop()
     throw error
