@@ -143,8 +143,11 @@ export const TABLE_NAMES: readonly TableName[] = [
   'hiddenJobs',
 ]
 
+/** An object that gets so many fields one by one becomes a slow dictionary. A copy of this one does not. */
+const SHAPE = { ...Object.fromEntries(TABLE_NAMES.map((name) => [name, undefined])) }
+
 export function createTables(create: (name: TableName) => Table<unknown>): Tables {
-  const tables: Partial<Record<TableName, Table<unknown>>> = {}
+  const tables: Partial<Record<TableName, Table<unknown>>> = { ...SHAPE }
   for (const name of TABLE_NAMES) tables[name] = create(name)
   return tables as Tables
 }
