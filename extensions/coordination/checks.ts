@@ -306,7 +306,7 @@ export const command06 = byType(COMMANDS_06)
 const heap = fields({ server: name, bytes: count, members: array })
 const dropped = fields({ 5: optional(count), 6: optional(count) })
 
-const command = byType<CommandType>({
+const COMMANDS_07 = {
   ...COMMANDS_06,
   upgrade: both(COMMANDS_06.upgrade, fields({ heap: optional(heap) })),
   work: both(COMMANDS_06.work, fields({ isBack: optional(flag), worker: optional(count) })),
@@ -320,6 +320,16 @@ const command = byType<CommandType>({
   ),
   setSchedule: fields(scheduleFields),
   advanceSchedules: fields({ at: time, advances: listOf(both(advance, dropped)) }),
+}
+
+/** What version 0.7 accepts. It ignores later fields. */
+export const command07 = byType(COMMANDS_07)
+
+const bounds = fields({ startAt: optional(time), endAt: optional(time) })
+
+const command = byType<CommandType>({
+  ...COMMANDS_07,
+  setBoundedSchedule: fields({ ...scheduleFields, timing: both(timing, bounds) }),
 })
 
 const page = fields({ name, state, limit: whole(1, 10_000), offset: optional(count) })

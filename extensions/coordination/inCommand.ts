@@ -70,7 +70,7 @@ export function setSchedule<T>(
   checkListedZone(command.timing.timeZone)
   // Throws for a wrong expression. In UTC, that depends only on the pinned version of croner.
   timetableOf({ ...command.timing, timeZone: 'UTC' })
-  checkAccepted(queue, call({ ...command, after: context.now }, rulesFor(when)))
+  checkAccepted(queue, call({ ...command, after: context.now }, rulesFor(command.timing)))
 }
 
 /** Like `queue.deleteSchedule`, from within `apply`. Returns false if there is no such schedule. */

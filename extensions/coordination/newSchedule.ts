@@ -4,12 +4,16 @@ import type { TimetableOptions } from './client/timetable.ts'
 import { newJob } from './newJob.ts'
 import {
   beginsAtOnce,
+  isBounded,
   MAX_SCHEDULES,
+  NO_NEXT,
   RULES,
   UNPLANNED,
-  type Command,
+  type Bounds,
   type ResultOf,
   type ScheduledJobOptions,
+  type SetSchedule,
+  type Timing,
   type When,
 } from './protocol.ts'
 import { checkListedZone } from './timeZones.ts'
@@ -18,6 +22,10 @@ import { checkListedZone } from './timeZones.ts'
 export interface StoredScheduleOptions extends TimetableOptions, ScheduledJobOptions {
   /** What a firing does while an earlier run of this schedule has begun and is unfinished: nothing, wait in line, or run beside it. Default: `skip`; with `missed: 'all'`, `wait`. */
   readonly overlap?: 'skip' | 'wait' | 'allow'
+  /** The schedule has no time before this `Date`, or these ms since 1970. With `immediately`, it first fires then. Default: none. */
+  readonly startAt?: Date | number | undefined
+  /** The schedule has no time after this one. It stays stored until you delete it. Default: none. */
+  readonly endAt?: Date | number | undefined
 }
 
 /** Options of `deleteSchedule`. */
@@ -29,6 +37,26 @@ export interface DeleteScheduleOptions {
 /** A name such as `@daily`, or five or six fields. */
 const FIELDS = /^(@\w+|[^\s:]+(\s+[^\s:]+){4,5})$/
 
+function boundsOf(options: StoredScheduleOptions): Bounds {
+  const bounds: { startAt?: number; endAt?: number } = {}
+  for (const name of ['startAt', 'endAt'] as const) {
+    const given = options[name]
+    if (given === undefined) continue
+    const time = typeof given === 'number' ? given : (given?.getTime?.() ?? NaN)
+    if (!Number.isInteger(time) || time < 0 || time > NO_NEXT)
+      throw new ConfigError(
+        name,
+        given,
+        'a valid Date from 1970 on, or whole milliseconds since then',
+      )
+    bounds[name] = time
+  }
+  const { startAt = 0, endAt = NO_NEXT } = bounds
+  if (endAt >= startAt) return bounds
+  const [start, end] = [startAt, endAt].map((time) => new Date(time).toISOString())
+  throw new ConfigError('endAt', end, `no earlier than startAt, which is ${start}`)
+}
+
 /** Throws `ConfigError`. The caller checks the expression and the time zone, and adds the times. */
 export function newSchedule(
   queue: string,
@@ -36,13 +64,13 @@ export function newSchedule(
   when: When,
   value: unknown,
   options: StoredScheduleOptions,
-): Command<'setSchedule'> {
+): SetSchedule {
   check.name(name, 'name')
   check.object(options, 'options')
   const { timeZone = 'UTC', missed = 'once', missedAfter = 10_000 } = options
   // With `skip`, the firings during a long catch-up would be dropped.
   const { overlap = missed === 'all' ? 'wait' : 'skip' } = options
-  const timing = { when, timeZone, missed, missedAfter, overlap }
+  const timing = { when, timeZone, missed, missedAfter, overlap, ...boundsOf(options) }
   check.timing(timing, 'options')
   if (typeof when !== 'string') {
     if (timeZone !== 'UTC')
@@ -64,7 +92,7 @@ export function newSchedule(
   if (!timeZone.includes('/')) checkListedZone(timeZone)
   const job = newJob({ wallClock: () => 0 }, value, { ...options, runAt: undefined })
   const command = {
-    type: 'setSchedule',
+    type: isBounded(timing) ? 'setBoundedSchedule' : 'setSchedule',
     name: queue,
     schedule: name,
     timing,
@@ -76,7 +104,10 @@ export function newSchedule(
   return command
 }
 
-export const rulesFor = (when: When): number => (beginsAtOnce(when) ? RULES.fifth : RULES.fourth)
+export function rulesFor(timing: Timing): number {
+  if (isBounded(timing)) return RULES.sixth
+  return beginsAtOnce(timing.when) ? RULES.fifth : RULES.fourth
+}
 
 /** Throws `ConfigError` if the cluster has refused a schedule. */
 export function checkAccepted(queue: string, result: ResultOf<'setSchedule'>): void {

@@ -4,7 +4,7 @@
 export const PART = 'coordination'
 
 /** The rules that the command `upgrade` switches to. Those of version 0.2 have no number. */
-export const RULES = { first: 1, second: 2, third: 3, fourth: 4, fifth: 5 } as const
+export const RULES = { first: 1, second: 2, third: 3, fourth: 4, fifth: 5, sixth: 6 } as const
 
 /** At most `max` in a window of `per` ms. */
 export interface Rate {
@@ -66,8 +66,16 @@ export interface DroppedFirings {
   readonly replaced: number
 }
 
+/** The first and the last time at which a stored schedule may fire, in ms since 1970. */
+export interface Bounds {
+  readonly startAt?: number
+  readonly endAt?: number
+}
+
+export const isBounded = ({ startAt, endAt }: Bounds): boolean => (startAt ?? endAt) !== undefined
+
 /** What decides the firings of a stored schedule. */
-export interface Timing {
+export interface Timing extends Bounds {
   readonly when: When
   readonly timeZone: string
   readonly missed: 'skip' | 'once' | 'all'
@@ -415,6 +423,8 @@ interface Commands {
         isBack?: boolean
         /** Tells the workers of one session apart. Default: 0. */
         worker?: number
+        /** The request follows a command of its own process that adds a job. Under the sixth rules, it gets one out of turn. */
+        isAhead?: boolean
       },
     /** `states` has the new state for each report, or `undefined` if it came too late. */
     {
@@ -425,6 +435,8 @@ interface Commands {
       suspects?: Suspicion
       /** The jobs that are left are for other workers, and this is the `first` of their `Call`. */
       turnOf?: string
+      /** Under the sixth rules: other idle workers have waited longer. */
+      isBehind?: boolean
     },
   ]
   progress: [JobAddress & { fence: number; progress: Uint8Array }, undefined]
@@ -484,6 +496,8 @@ interface Commands {
     ScheduleAddress & Pick<EncodedSchedule, 'timing' | 'job' | 'after' | 'next'>,
     boolean | null,
   ]
+  /** The same with `Bounds`. Earlier rules would ignore those, but refuse this type. */
+  setBoundedSchedule: Commands['setSchedule']
   deleteSchedule: [ScheduleAddress & { removeJobs: boolean }, boolean]
   runSchedule: [ScheduleAddress & { at: number }, number | undefined]
   /** The result names a schedule whose time a wrong clock has used up. */
@@ -492,6 +506,8 @@ interface Commands {
     Pick<DueSchedule, 'queue' | 'name' | 'firedUpTo'> | undefined,
   ]
 }
+
+export type SetSchedule = Command<'setSchedule' | 'setBoundedSchedule'>
 
 export type ReportedState = 'done' | 'delayed' | 'failed'
 type Timetable = Pick<ScheduleInfo, 'expression' | 'timeZone' | 'next'>
@@ -545,6 +561,8 @@ export interface Call {
   readonly workers: readonly string[]
   /** The worker that was called longest ago. Empty once no job is left for any. */
   readonly first: string
+  /** So few workers are idle that the others step in early. Only under the sixth rules. */
+  readonly isAmongFew?: boolean
 }
 
 export const workerName = (session: string, worker = 0): string =>
@@ -570,6 +588,8 @@ export interface Topic<T extends keyof Topics = keyof Topics> extends Named {
   readonly type: T
   /** For `process`: a hang-up is no evidence of a death if a proxy may have caused it. Servers up to 0.6 ignore this. */
   readonly needsProof?: boolean
+  /** For `queue`: the workers know `isAmongFew`. Those up to 0.7 do not. */
+  readonly knowsFew?: boolean
 }
 
 export interface Change extends Topic {

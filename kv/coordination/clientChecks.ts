@@ -80,7 +80,7 @@ export function withCoordination(
   }
 }
 
-const STORING = ['add', 'set', 'limit', 'setSchedule', 'runSchedule']
+const STORING = ['add', 'set', 'limit', 'setSchedule', 'setBoundedSchedule', 'runSchedule']
 
 const FOR_SERVERS: Partial<Record<string, string>> = {
   tick: 'only servers set the time',

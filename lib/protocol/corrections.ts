@@ -58,6 +58,7 @@ const ROWS: Readonly<Partial<Record<number, LevelRow>>> = {
       ],
     ],
   },
+  7: { keepsOut: '0.7', corrections: [] },
 }
 
 /** The last release that cannot run in a cluster of this level. */

@@ -28,6 +28,8 @@ const LEVELS = {
   snapshotsNamedState: 5,
   // Release 0.7.
   fifthCoordinationRules: 6,
+  // Release 0.8.
+  sixthCoordinationRules: 7,
 } as const
 
 // A bundler can drop a pure call, but not a spread, and a page needs no levels.

@@ -79,6 +79,8 @@ export interface NodeTools {
   level(): number
   /** Says whether the cluster has schedules, for `status.seal`. The node subscribes only if a seal could correct them. */
   reportUse(use: 'schedules', isUsed$: Observable<boolean>): void
+  /** Emits each command of this server just before it joins a batch. Propose nothing before the next microtask. Hot. */
+  readonly proposing$: Observable<unknown>
   /** The option of that name. */
   readonly maxCommandBytes: number
   /** The latest measurement of this server's memory. `undefined` with the option `scheduler`, and outside Node.js. */

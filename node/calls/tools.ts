@@ -1,4 +1,4 @@
-import { take, takeUntil } from 'rxjs'
+import { take, takeUntil, type Observable } from 'rxjs'
 import { isNote, readNote } from '../../lib/protocol/notes.ts'
 import type { Step } from '../../lib/protocol/turn.ts'
 import { withinHeap } from '../../lib/codec/heap.ts'
@@ -11,7 +11,9 @@ import type { Work } from './work.ts'
 
 /** Creates `node.tools`. */
 export const createTools = (
-  core: Pick<Core<never, never>, 'request' | 'steps$' | 'ending$'>,
+  core: Pick<Core<never, never>, 'request' | 'steps$' | 'ending$'> & {
+    readonly proposals: { readonly proposing$: Observable<unknown> }
+  },
   {
     storage,
     transport,
@@ -65,6 +67,7 @@ export const createTools = (
   clients: noClients(),
   memoryOf: (bytes) => withinHeap(() => memoryOf(bytes, 0, bytes.length, 'value'), undefined),
   steps$: core.steps$,
+  proposing$: core.proposals.proposing$.pipe(takeUntil(core.ending$)),
   send: (to, bytes) => void core.request({ type: 'datagramWanted', to, bytes }),
   received$: core.steps$.pipe(datagrams, takeUntil(core.ending$)),
   ending$: core.ending$.pipe(take(1)),

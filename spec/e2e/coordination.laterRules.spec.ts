@@ -31,12 +31,14 @@ const V05 = {
   parts: await load<typeof today>('extensions/coordination/index.ts', '0.5'),
 }
 const V06 = await load<typeof today>('extensions/coordination/index.ts', '0.6')
+const V07 = await load<typeof today>('extensions/coordination/index.ts', '0.7')
 /** By the latest rules that each release has. */
 const MACHINES = {
   1: OLD.parts.coordination.coordination,
   2: V03.parts.coordination.coordination,
   3: V05.parts.coordination.coordination,
   4: V06.coordination.coordination,
+  5: V07.coordination.coordination,
 }
 const [machine, own] = [OLD.parts.coordination.coordination, today.coordination.coordination]
 const codec = engine.msgpack<unknown>()
@@ -52,6 +54,8 @@ itSampled(
     [3, 6],
     [4, 7],
     [4, 8],
+    [5, 9],
+    [5, 10],
   ] as const,
   2,
 )(
@@ -59,7 +63,7 @@ itSampled(
   ([rules, seed]) => {
     const machine = MACHINES[rules]
     let state = machine.initial
-    for (const entry of randomHistory(seed, 1500, ...[100, 200, 300, 400].slice(0, rules))) {
+    for (const entry of randomHistory(seed, 1500, ...[100, 200, 300, 400, 500].slice(0, rules))) {
       const [next, result] = machine.apply(state, entry.command, entry)
       state = next
       expect(bytesOf(entry.result)).toBe(bytesOf(result))
@@ -97,7 +101,7 @@ it.each([1, 2, 3] as const)('so does a backlog of timers: rules %i', (rules) => 
   }
 })
 
-it.each([1, 2, 3, 4] as const)(
+it.each([1, 2, 3, 4, 5] as const)(
   'the rules %i refuse and ignore what their release does',
   (rules) => {
     const outcomeOf = (machine: typeof own, command: object) => {
@@ -125,6 +129,8 @@ it.each([1, 2, 3, 4] as const)(
       { type: 'advanceSchedules', at: 1, advances: [[1, 1, 1, 1, true, 'x']] },
       { type: 'pause', name: 'q', isPaused: true, at: 'x' },
       newSchedule('q', 's', { every: 1000, immediately: true }, 1, {}),
+      newSchedule('q', 's', '@daily', 1, { startAt: 1 }),
+      { ...newSchedule('q', 's', '@daily', 1, { startAt: 1 }), type: 'setSchedule' },
     ])
       expect(outcomeOf(own, command)).toEqual(outcomeOf(MACHINES[rules], command))
   },

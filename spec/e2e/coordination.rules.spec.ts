@@ -42,9 +42,9 @@ itSampled([1, 2, 3], 3)(
 )
 
 it.each([
-  ['log', /version 3000000000000005/],
+  ['log', /version 3000000000000006/],
   ['snapshot', /version 3000000000000000/],
-  ['database', /format 7.*upgrade rxraft/],
+  ['database', /format 8.*upgrade rxraft/],
 ])('after the switch, version 0.2 stops at the %s, and harms nothing', async (kind, refusal) => {
   const directory = mkdtempSync(join(tmpdir(), 'rxraft-seal-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))

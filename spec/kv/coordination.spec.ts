@@ -154,6 +154,18 @@ describe('coordination through rxraft serve', () => {
     )
   })
 
+  it('the command line shows when a stored schedule starts and ends', async () => {
+    const { open, cli } = await served()
+    const [startAt, endAt] = [new Date(2200, 0, 2, 3), new Date(2201, 5, 6, 7)]
+    await open().shop.queue('q').setSchedule('x', '@daily', 1, { startAt, endAt })
+    expect((await cli('schedules')).out).toMatch(
+      /Starts +Ends\nq .* Jan 02 2200 03:00:00 +Jun 06 2201 07:00:00\n/,
+    )
+    expect(JSON.parse((await cli('schedules', '--json')).out)).toMatchObject([
+      { startAt: +startAt, endAt: +endAt },
+    ])
+  })
+
   it('the command line pages, runs and deletes stored schedules of any name, and shows limits', async () => {
     const { open, cli, url } = await served()
     const queue = open().shop.queue('q')

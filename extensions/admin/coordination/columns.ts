@@ -101,7 +101,16 @@ export const storedScheduleColumns = (
   ['Next firing', ({ next }, now) => (next === 0 ? 'not known yet' : formatNext(next, now))],
   ['Value', ({ value }) => shortJson(value)],
   ...droppedColumns(schedules),
+  ...(schedules.some(({ startAt, endAt }) => (startAt ?? endAt) !== undefined) ? BOUNDS : []),
 ]
+
+const BOUNDS: readonly Column<StoredSchedule>[] = [
+  ['Starts', ({ startAt }) => formatBound(startAt)],
+  ['Ends', ({ endAt }) => formatBound(endAt)],
+]
+
+const formatBound = (at: number | undefined): string =>
+  at === undefined ? '' : `${new Date(at).toDateString().slice(4)} ${formatClock(at)}`
 
 const formatLast = (last: number | undefined, now: number): string =>
   last ? `${formatDuration(now - last)} ago` : 'never'

@@ -22,6 +22,7 @@ import { retryFailedChecks } from './failedChecks.ts'
 import { explainRefusals } from './oldServers.ts'
 import { warnOnce } from './options.ts'
 import { presenceOf, type Presences, type PresenceSource } from './presence.ts'
+import { Takers } from './takers.ts'
 import type { Target } from './target.ts'
 
 /** What `coordinate` needs of a client of `rxraft/client`. */
@@ -125,6 +126,7 @@ const presenceSource = (
   server: undefined,
   // No majority depends on a client.
   risk$: NEVER,
+  takers: new Takers(),
   watch(process, isFirst) {
     const topic = { ...process, needsProof }
     // The leader may be busy or dead when this client dies.

@@ -56,6 +56,7 @@ import { inSubscriberContext } from './context.ts'
 import { CHECK_RETRY_DELAY, hasCheckFailed } from './failedChecks.ts'
 import { lacksFourthRules } from './oldServers.ts'
 import type { Presence } from './presence.ts'
+import { RoundTrips } from './roundTrips.ts'
 import { firstProbes, laterProbes, PROBE, quickProbes, untilUpgraded } from './rules.ts'
 import type { Offer } from './takers.ts'
 import type { Target } from './target.ts'
@@ -89,6 +90,7 @@ export class Link {
   /** Completes at a time of the wall clock, or when that steps back. */
   readonly alarm: (time: number) => Observable<never>
   readonly clock: CheckedClock
+  readonly roundTrips = new RoundTrips()
   readonly #topics = new Map<string, OpenTopic>()
   /** The names that each code has warned of. */
   readonly #warned = new Map<string, Set<string>>()
@@ -167,20 +169,30 @@ export class Link {
     return defer(() => {
       checkCommand(command)
       if (this.presence.isNew) this.presence.open()
-      if (this.#probed$ === undefined) return this.target.propose(command, ms)
+      if (this.#probed$ === undefined) return this.#propose(command, ms)
       const deadline = this.scheduler.now() + ms
       return this.#probed$.pipe(
         ms === Infinity ? identity : takeUntil(this.#failIfPending(ms)),
         concatMap(() => {
           // A cluster that had not formed yet still needs its chance before the next command.
           if (this.#isProbeAnswered) this.#probed$ = undefined
-          return this.target.propose(
+          return this.#propose(
             command,
             Math.max(ms / 2, Math.ceil(deadline - this.scheduler.now())),
           )
         }),
       )
-    }).pipe(map((result) => (this.#noteRules(result) as Result<T>).value))
+    }) as Observable<ResultOf<T>>
+  }
+
+  #propose(command: Command, ms: number): Observable<unknown> {
+    const sentAt = this.scheduler.now()
+    return this.target.propose(command, ms).pipe(
+      map((result) => {
+        this.roundTrips.add(this.scheduler.now() - sentAt)
+        return this.#noteRules(result).value
+      }),
+    )
   }
 
   /** Subscribes to a call that earlier rules lack, once the cluster has the wanted ones. */

@@ -26,6 +26,7 @@ export function nodeTarget(node: CoordinationNode, given?: SchedulerLike): Targe
       process: server.deaths.process,
       server: id,
       risk$: server.risk$,
+      takers: server.takers,
       watch: (topic) => server.changes(topic),
     })),
     stopped$: server.stopped$,

@@ -4,7 +4,11 @@ import { catchError } from 'rxjs'
 import { ConfigError, isRaftError } from 'rxraft'
 import { RULES } from '../protocol.ts'
 
-const LAST_WITHOUT: Record<number, string> = { [RULES.fourth]: '0.5', [RULES.fifth]: '0.6' }
+const LAST_WITHOUT: Record<number, string> = {
+  [RULES.fourth]: '0.5',
+  [RULES.fifth]: '0.6',
+  [RULES.sixth]: '0.7',
+}
 
 export const oldRules = (wanted: number): ConfigError =>
   new ConfigError(
@@ -38,8 +42,8 @@ export const explainRefusals = catchError<unknown, never>((error: unknown) => {
   throw row ? row[1]() : error
 })
 
-const FOURTH_COMMANDS = /^.{0,80}?type is "(setMaxRunning|(set|run|delete)Schedule)"/
+const FOURTH_COMMANDS = /^.{0,80}?type is "(setMaxRunning|(set|setBounded|run|delete)Schedule)"/
 
-/** Whether earlier rules have refused a command of the fourth. */
+/** Whether earlier rules have refused a command of the fourth, or of later ones. */
 export const lacksFourthRules = (error: unknown): boolean =>
   error instanceof Error && FOURTH_COMMANDS.test(error.message)

@@ -1,13 +1,14 @@
 import { BehaviorSubject, Subject, type Observable } from 'rxjs'
 import type { Topic, Topics } from '../protocol.ts'
 import type { Risk } from '../server/majority.ts'
-import { Takers } from './takers.ts'
+import type { Takers } from './takers.ts'
 
 export interface PresenceSource {
   readonly process: string
   /** The id of the node, if this process is a server. */
   readonly server: string | undefined
   readonly risk$: Observable<Risk>
+  readonly takers: Takers
   watch(topic: Topic<'process'>, isFirst: boolean): Observable<unknown>
 }
 
@@ -19,7 +20,7 @@ export class Presence {
   readonly process: string
   readonly server: string | undefined
   readonly risk$: Observable<Risk>
-  readonly takers = new Takers()
+  readonly takers: Takers
   readonly #requests$ = new Subject<Request>()
   readonly requests$ = this.#requests$.asObservable()
   /** Servers of version 0.2 refuse the watch. */
@@ -32,6 +33,7 @@ export class Presence {
     this.process = source.process
     this.server = source.server
     this.risk$ = source.risk$
+    this.takers = source.takers
   }
 
   get isNew(): boolean {

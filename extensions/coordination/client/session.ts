@@ -30,7 +30,7 @@ export interface SessionSettings extends TimeoutSettings {
 export class ClaimSession {
   readonly graces: Graces
   readonly #timeouts: Timeouts
-  readonly #id = randomName()
+  readonly id = randomName()
   readonly #claims = new Map<number, Claim>()
   /** Fences that the cluster listed last time, and that this process did not know. */
   #unknownFences = new Set<number>()
@@ -57,7 +57,7 @@ export class ClaimSession {
     const { process, server } = this.link.presence
     const { session: timeout, crash: crashTimeout } = this.#currentTimeouts()
     return {
-      id: this.#id,
+      id: this.id,
       label: this.settings.label,
       timeout,
       origin: server === undefined ? { process, crashTimeout } : { process, server, crashTimeout },

@@ -21,7 +21,7 @@ import {
 } from '../protocol.ts'
 import { toPromise, type AbortOptions } from './calls.ts'
 import type { Link } from './link.ts'
-import { timetableOf } from './timetable.ts'
+import { beginningOf, timetableOf } from './timetable.ts'
 import { decodeValue } from './values.ts'
 import type { QueueContext } from './workTypes.ts'
 
@@ -31,7 +31,7 @@ export interface StoredSchedule<T = unknown> extends Timing, ScheduledJobOptions
   readonly value: T
   /** The due time of its latest job. */
   readonly last: number | undefined
-  /** Its next time. Absent if no process could work that out. */
+  /** Its next time. Absent if it has none before `endAt`, or if no process could work it out. */
   readonly next: number | undefined
   /** Its firings that did not run. Absent before the first one. */
   readonly dropped?: DroppedFirings
@@ -77,7 +77,7 @@ export function createStoredSchedules<T>({ link, name }: QueueContext): StoredSc
         link.send(
           beginsAtOnce(when) ? command : { ...command, after, next: next(after) ?? NO_NEXT },
         )
-      checkAccepted(name, await toPromise(whenReady(link, send, rulesFor(when)), options))
+      checkAccepted(name, await toPromise(whenReady(link, send, rulesFor(command.timing)), options))
     },
     async getSchedule(schedule, options) {
       const found = await toPromise(link.query({ type: 'storedSchedule', name, schedule }), options)
@@ -119,12 +119,15 @@ function whenReady<R>(
   )
   if (rules === RULES.fourth) return link.withRules(call$, awaitedRules.get(link))
   return defer(() => {
-    awaitedRules.set(link, rules)
-    return link.withRules(call$, rules)
-  }).pipe(finalize(() => awaitedRules.delete(link)))
+    const awaited = Math.max(rules, awaitedRules.get(link) ?? 0)
+    awaitedRules.set(link, awaited)
+    return link
+      .withRules(call$, awaited)
+      .pipe(finalize(() => awaitedRules.get(link) === awaited && awaitedRules.delete(link)))
+  })
 }
 
-/** While a change waits for the fifth rules, later ones must not overtake it. */
+/** While a change waits for the fifth or sixth rules, later ones must not overtake it. */
 const awaitedRules = new WeakMap<Link, number>()
 
 function decodeSchedule<T>(schedule: EncodedSchedule, now: number): StoredSchedule<T> {
@@ -146,7 +149,7 @@ function decodeSchedule<T>(schedule: EncodedSchedule, now: number): StoredSchedu
 /** A server plans a schedule only a moment after a command has set it. */
 function nextOf({ next, after, timing }: EncodedSchedule, now: number): number | undefined {
   if (next !== UNPLANNED) return next === NO_NEXT ? undefined : next
-  if (beginsAtOnce(timing.when)) return after ?? now
+  if (beginsAtOnce(timing.when)) return beginningOf(timing, after ?? now)
   try {
     return timetableOf(timing).next(after ?? now)
   } catch {

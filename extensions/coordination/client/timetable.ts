@@ -1,7 +1,7 @@
 import { Cron } from 'croner'
 import { ConfigError } from 'rxraft'
 import * as check from '../checks.ts'
-import { beginsAtOnce, type Timing } from '../protocol.ts'
+import { beginsAtOnce, type Bounds, type Timing } from '../protocol.ts'
 import { inZone, type Next } from './localTimes.ts'
 import { remembered } from './remembered.ts'
 
@@ -26,6 +26,7 @@ export class Timetable {
     readonly expression: string,
     { timeZone = 'UTC', missed = 'once', missedAfter = 10_000 }: TimetableOptions,
     next?: Next,
+    private readonly bounds: Bounds = {},
   ) {
     check.name(expression, 'expression')
     check.oneOf('skip', 'once', 'all')(missed, 'missed')
@@ -33,7 +34,7 @@ export class Timetable {
     this.timeZone = timeZone
     this.missed = missed
     this.missedAfter = missedAfter
-    this.next = next ?? nextOf(expression, timeZone)
+    this.next = within(next ?? nextOf(expression, timeZone), bounds)
   }
 
   /** The first wanted firing from this one on. */
@@ -43,8 +44,9 @@ export class Timetable {
     return this.missed === 'skip' ? this.next(missedUpTo) : this.latest(next, missedUpTo)
   }
 
-  /** The number of times from `first` on that come before the time `end`. */
-  count(first: number, end: number): number {
+  /** The number of times from `first` on that come before another time. */
+  count(first: number, before: number): number {
+    const end = Math.min(before, (this.bounds.endAt ?? Infinity) + 1)
     if (first >= end) return 0
     const key = `${this.expression} ${this.timeZone} ${first} ${end}`
     return remembered(counts, MAX_REMEMBERED, key, () => {
@@ -70,14 +72,31 @@ export class Timetable {
 /** The times of a stored schedule, one of which is `known`. Throws `ConfigError` if this process cannot work them out. */
 export function timetableOf(timing: Timing, known = 0): Timetable {
   const { when } = timing
-  if (typeof when === 'string') return new Timetable(when, timing)
+  if (typeof when === 'string') return new Timetable(when, timing, undefined, timing)
   const { every } = when
   const origin = beginsAtOnce(when) ? known : 0
   return new Timetable(
     `every ${every} ms`,
     timing,
     (after) => origin + (Math.floor((after - origin) / every) + 1) * every,
+    timing,
   )
+}
+
+const within =
+  (next: Next, { startAt = -Infinity, endAt = Infinity }: Bounds): Next =>
+  (after) => {
+    const time = next(Math.max(after, startAt - 1))
+    return time !== undefined && time > endAt ? undefined : time
+  }
+
+/** The first time of an interval with `immediately` that is set at this time. */
+export function beginningOf(
+  { startAt = 0, endAt = Infinity }: Bounds,
+  setAt: number,
+): number | undefined {
+  const time = Math.max(setAt, startAt)
+  return time > endAt ? undefined : time
 }
 
 const MAX_REMEMBERED = 1000

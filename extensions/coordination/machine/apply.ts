@@ -1,5 +1,5 @@
 import type { PartContext } from 'rxraft'
-import { checkCommand, command03, command05, command06 } from '../checks.ts'
+import { checkCommand, command03, command05, command06, command07 } from '../checks.ts'
 import { RULES, type Command, type CommandType, type Result, type ResultOf } from '../protocol.ts'
 import { loseJob, releaseJob, setProgress } from './attempts.ts'
 import { noteBlocked, noteBusy, pause } from './attendance.ts'
@@ -41,7 +41,8 @@ export function applyCommand(
   if (!tx.isUpgraded && context.now !== undefined)
     applyRule(tx, { type: 'upgrade', rules: RULES.first })
   const isCurrent = tx.isUpgraded || command?.type === 'upgrade'
-  if (tx.hasFifthRules || command?.type === 'upgrade') checkCommand(command)
+  if (tx.hasSixthRules || command?.type === 'upgrade') checkCommand(command)
+  else if (tx.hasFifthRules) command07(command, 'command')
   else if (tx.hasFourthRules) command06(command, 'command')
   else if (tx.hasThirdRules) command05(command, 'command')
   else if (isCurrent) command03(command, 'command')
@@ -83,6 +84,7 @@ const RULE_OF: { [T in CommandType]: (tx: Transaction, command: Command<T>) => R
   fire,
   unschedule: (tx, { name }) => unschedule(tx, name),
   setSchedule,
+  setBoundedSchedule: setSchedule,
   deleteSchedule,
   runSchedule,
   advanceSchedules,

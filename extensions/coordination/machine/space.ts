@@ -38,7 +38,7 @@ export const rowsOf = ({
 export function grows(tables: Tables, command: Command): boolean {
   const { type } = command
   if (type === 'add' || type === 'runSchedule') return true
-  if (type === 'setSchedule') {
+  if (type === 'setSchedule' || type === 'setBoundedSchedule') {
     const known = tables.storedSchedules.get([command.name, command.schedule])
     return !known || sizeOfSchedule({ ...command, name: known.name }) > sizeOfSchedule(known)
   }
@@ -70,7 +70,8 @@ const bytesOf = ({ value, key = '', once = '', trace = '' }: NewJob): number =>
 export function addedBy(tables: Tables, command: Command): number {
   if (!grows(tables, command) || isOldStream(command)) return 0
   if (command.type === 'add') return command.jobs.reduce((sum, job) => sum + bytesOf(job), 0)
-  if (command.type === 'setSchedule') return costOf({ ...command, name: command.schedule })
+  if (command.type === 'setSchedule' || command.type === 'setBoundedSchedule')
+    return costOf({ ...command, name: command.schedule })
   return 2 * ROW_BYTES + (command.type === 'set' ? command.value.length : 0)
 }
 

@@ -4,9 +4,13 @@ import {
   beginsAtOnce,
   MAX_SCHEDULES,
   MAX_SKEW,
+  NO_NEXT,
+  UNPLANNED,
+  type Bounds,
   type Command,
   type NewJob,
   type ResultOf,
+  type SetSchedule,
   type Timing,
 } from '../protocol.ts'
 import { admit, isInTheWay, openJobs, withDropped } from './firings.ts'
@@ -38,6 +42,21 @@ export function replaceSchedule(tx: Transaction, old: Row | undefined, row: Row 
 const hasSameTimes = (a: Timing, b: Timing): boolean =>
   JSON.stringify(a.when) === JSON.stringify(b.when) && a.timeZone === b.timeZone
 
+const hasSameBounds = (a: Bounds, b: Bounds): boolean =>
+  a.startAt === b.startAt && a.endAt === b.endAt
+
+/** Where a schedule goes on after a change of its bounds, so that no firing is lost or comes early. `undefined` if it begins anew. */
+function withinBounds(
+  { timing, after = 0, next }: Row,
+  { startAt = 0, endAt = NO_NEXT }: Bounds,
+): Pick<Row, 'after' | 'next'> | undefined {
+  const formerStart = timing.startAt ?? 0
+  const beginsSooner = startAt < formerStart && after < formerStart
+  if (next === UNPLANNED || next < startAt || beginsSooner) return undefined
+  if (next === NO_NEXT && endAt > (timing.endAt ?? NO_NEXT)) return undefined
+  return { after, next: next > endAt ? NO_NEXT : next }
+}
+
 const JOB_FIELDS = [
   'key',
   'delay',
@@ -68,17 +87,21 @@ const copyTiming = ({ when, timeZone, missed, missedAfter, overlap }: Timing): T
   overlap,
 })
 
+const copyBounds = ({ startAt, endAt }: Bounds): Bounds => ({
+  ...(startAt !== undefined && { startAt }),
+  ...(endAt !== undefined && { endAt }),
+})
+
 /** The same times keep their `next`, so each process may set a schedule at its start, and no missed firing is lost. */
-export function setSchedule(
-  tx: Transaction,
-  command: Command<'setSchedule'>,
-): ResultOf<'setSchedule'> {
+export function setSchedule(tx: Transaction, command: SetSchedule): ResultOf<'setSchedule'> {
   const { name: queue, schedule: name } = command
   const old = tx.tables.storedSchedules.get([queue, name])
   if (old === undefined && (tx.queue(queue).schedules ?? 0) >= MAX_SCHEDULES) return false
-  const [timing, job] = [copyTiming(command.timing), copyJob(command.job)]
-  const kept = old !== undefined && hasSameTimes(old.timing, timing) ? old : undefined
-  const { after, next } = kept ?? command
+  const bounds = command.type === 'setBoundedSchedule' && copyBounds(command.timing)
+  const [timing, job] = [{ ...copyTiming(command.timing), ...bounds }, copyJob(command.job)]
+  const similar = old !== undefined && hasSameTimes(old.timing, timing) ? old : undefined
+  const kept = similar && hasSameBounds(similar.timing, timing) ? similar : undefined
+  const { after, next } = kept ?? (similar && withinBounds(similar, timing)) ?? command
   const number = kept?.number ?? tx.nextFence()
   const { last, lastJobId = 0, firedUpTo = 0, gaps = [] } = old ?? {}
   const row = {

@@ -8,7 +8,7 @@ import {
   type Topics,
   type Trouble,
 } from '../protocol.ts'
-import { callAfter, workersToCall } from './calls.ts'
+import { callAfter, hasFewWorkers, workersToCall } from './calls.ts'
 import type { Counters, QueueRow, Tables } from './tables.ts'
 
 const INITIAL: Counters = { clock: { now: 0, ticks: 0, timers: 0, wakeAt: Infinity }, fence: 0 }
@@ -116,6 +116,11 @@ export class Transaction {
     return (this.counters.rules ?? 0) >= RULES.fifth
   }
 
+  /** False while servers of version 0.7 may apply the same log. */
+  get hasSixthRules(): boolean {
+    return (this.counters.rules ?? 0) >= RULES.sixth
+  }
+
   /** Never below the index, so fences skip ahead with the log of a recovered cluster. */
   nextFence(): number {
     return (this.#fence = Math.max(this.#fence + 1, this.position.index))
@@ -164,7 +169,7 @@ export class Transaction {
 
   /** The workers whose turn it is, if the others can sleep. */
   calledIn(queue: QueueRow): readonly string[] | undefined {
-    return this.hasFifthRules
+    return this.hasSixthRules || (this.hasFifthRules && !hasFewWorkers(queue))
       ? workersToCall(queue, () => freeSlots(this.tables, queue))
       : undefined
   }
@@ -177,7 +182,8 @@ export class Transaction {
     // Workers that wait for a suspect have left the line.
     const isForAll = called === undefined || suspectsIn(before) > 0
     const wakeUp =
-      (isForAll && (hasNewSlot || wakesWorkers(before, draft))) || callAfter(before.called, called)
+      (isForAll && (hasNewSlot || wakesWorkers(before, draft))) ||
+      callAfter(before, draft, this.hasSixthRules)
     if (wakeUp) this.publish('queue', draft.name, wakeUp)
   }
 

@@ -3,6 +3,7 @@
 import { workerName, type Command, type ResultOf, type TakenJob } from '../protocol.ts'
 import { addTotals, finish, isLastAttempt, NO_TOTALS, timeBetween, type Tally } from './attempts.ts'
 import { noteAnswer, noteRequest } from './attendance.ts'
+import { hasFewWorkers } from './calls.ts'
 import { admitCronJob } from './cronJobs.ts'
 import { admitWaiting } from './firings.ts'
 import { firstSuspects, idsIn, replaceJob } from './jobs.ts'
@@ -44,7 +45,7 @@ export function work(tx: Transaction, command: Command<'work'>): ResultOf<'work'
   const allowed = Math.min(slots, left)
   const most = Math.min(command.take, allowed, MAX_JOBS)
   endDueDelays(tx, queue, most)
-  const count = Math.min(most, shareOf(queue, command, worker, slots))
+  const count = Math.min(most, shareOf(tx, queue, command, worker, slots))
   const jobs = count > 0 && hasWork(queue) ? take(tx, queue, command, count, tally) : []
   if (limit !== undefined) useWindow(tx, ['rate', name], limit, jobs.length)
   if (reports.length + jobs.length > 0) addTotals(tx, queue, tally)
@@ -55,7 +56,9 @@ export function work(tx: Transaction, command: Command<'work'>): ResultOf<'work'
   // The workers that lose their places sleep, and must hear of it to line up again.
   if (queue.called && wants === 'all' && jobs.length > 0) tx.publish('queue', name, true)
   queue.idle = lineAfter(queue, command, worker, jobs.length)
-  return { states, jobs, hasMore, ...(hasMore && describeRest(tx, queue, worker, skipsSuspects)) }
+  const rest = hasMore && describeRest(tx, queue, worker, skipsSuspects)
+  const isBehind = tx.hasSixthRules && queue.idle.length > 0 && queue.idle[0] !== worker
+  return { states, jobs, hasMore, ...rest, ...(isBehind && { isBehind }) }
 }
 
 function describeRest(
@@ -64,7 +67,7 @@ function describeRest(
   worker: string,
   skipsSuspects: boolean,
 ): Pick<ResultOf<'work'>, 'suspects' | 'turnOf'> {
-  const called = tx.calledIn(queue)
+  const called = hasFewWorkers(queue) ? undefined : tx.calledIn(queue)
   if (called?.includes(worker) === false) return { turnOf: called[0]! }
   if (skipsSuspects || !queue.suspects) return {}
   return {
@@ -74,8 +77,9 @@ function describeRest(
 
 /** The worker nearest to the leader always asks first. So deal the jobs out to all idle workers, like cards. */
 function shareOf(
+  { hasSixthRules }: Transaction,
   { waiting, suspects = 0, idle = [] }: QueueRow,
-  { wants, reports, skipsSuspects }: Command<'work'>,
+  { wants, reports, skipsSuspects, isAhead }: Command<'work'>,
   worker: string,
   slots: number,
 ): number {
@@ -86,7 +90,8 @@ function shareOf(
   // A worker that refilled its own slots would keep all that `maxRunning` allows.
   if (wants === 'all' || (reports.length > 0 && ready <= slots)) return ready
   const line = idle.includes(worker) ? idle : [...idle, worker]
-  return Math.ceil((Math.min(ready, slots) - line.indexOf(worker)) / line.length)
+  const share = Math.ceil((Math.min(ready, slots) - line.indexOf(worker)) / line.length)
+  return hasSixthRules && isAhead === true ? Math.max(share, Math.min(ready, 1)) : share
 }
 
 function lineAfter(

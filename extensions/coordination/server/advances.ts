@@ -1,6 +1,6 @@
 // How a stored schedule moves on, by the clock and the time zones of this server.
 
-import { timetableOf } from '../client/timetable.ts'
+import { beginningOf, timetableOf } from '../client/timetable.ts'
 import {
   beginsAtOnce,
   NO_NEXT,
@@ -27,7 +27,7 @@ export function advanceOf(
   if (next === UNPLANNED) {
     const start = Math.min(after ?? now, now)
     return beginsAtOnce(timing.when)
-      ? [next, number, start, start, false]
+      ? [next, number, start, beginningOf(timing, start) ?? NO_NEXT, false]
       : [...moveTo(start), false]
   }
   // A clock that was behind has rewound the schedule, which has not missed the years since then.
@@ -49,5 +49,6 @@ export function advanceOf(
 export function rewind({ timing, next, number }: DueSchedule, now: number): Advance {
   // Only `next` says where such an interval began.
   const hasBegun = beginsAtOnce(timing.when) && next !== UNPLANNED
-  return [next, number, now, hasBegun ? timetableOf(timing, next).next(now)! : UNPLANNED, false]
+  const first = hasBegun ? (timetableOf(timing, next).next(now) ?? NO_NEXT) : UNPLANNED
+  return [next, number, now, first, false]
 }

@@ -8,6 +8,7 @@ export const SCHEDULING: ReadonlySet<CommandType> = new Set([
   'fire',
   'unschedule',
   'setSchedule',
+  'setBoundedSchedule',
   'deleteSchedule',
   'deleteQueue',
 ] as const)

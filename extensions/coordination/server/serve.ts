@@ -3,7 +3,9 @@ import {
   defaultIfEmpty,
   endWith,
   filter,
+  identity,
   ignoreElements,
+  map,
   merge,
   mergeWith,
   NEVER,
@@ -19,12 +21,15 @@ import {
 import { ConfigError } from 'rxraft'
 import { boundaryOf } from 'rxraft/internal'
 import type { LogEvent, WatchSource } from 'rxraft/client/server'
+import { afterPromises, isVirtual } from '../ambient.ts'
 import * as check from '../checks.ts'
+import { Takers } from '../client/takers.ts'
 import { Observers } from '../observers.ts'
 import {
   isForPart,
   PART,
   RULES,
+  type Call,
   type Command,
   type Result,
   type Topic,
@@ -32,6 +37,7 @@ import {
 } from '../protocol.ts'
 import { compareClocks } from './clocks.ts'
 import { DeathWatch } from './deaths.ts'
+import { HandOver } from './handOver.ts'
 import { risks, type Risk } from './majority.ts'
 import { ignoreError, readLocal, type CoordinationNode } from './node.ts'
 import { RetentionWatch } from './retentions.ts'
@@ -53,6 +59,8 @@ class Server {
   readonly stopped$: Observable<unknown>
   readonly #observers = new Observers<string, unknown>()
   readonly deaths: DeathWatch
+  readonly takers = new Takers()
+  readonly #handOver = new HandOver(this.takers)
   /** Emits the time that most servers show, or nothing. */
   readonly time$: Observable<number>
   readonly #risk$ = new BehaviorSubject<Risk>(undefined)
@@ -101,13 +109,17 @@ class Server {
     ignoreError(risks(node, notices$).pipe(takeUntil(this.stopped$))).subscribe((risk) =>
       this.#risk$.next(risk),
     )
+    // Marble tests must keep their columns.
+    if (!isVirtual(node.scheduler) && afterPromises !== undefined)
+      ignoreError(node.tools?.proposing$).subscribe((it) => this.#handOver.onProposal(it))
     ignoreError(node.commits$).subscribe((commit) => {
+      this.#handOver.onApplied(commit)
       if (!commit.ok) return
       for (const { command, result } of commit.nested ?? [commit]) {
         // An earlier release lets these commands reach the main part before `since`.
         if (!isForPart(command) || !isResult(result)) continue
         this.#noteRules(command[1] as Command, result, commit.isReplay === true)
-        this.#onCommit(command[1] as Command, result)
+        this.#onCommit(command[1] as Command, result, commit.nested !== undefined)
         // The rules of version 0.2 neither check a retention nor store it.
         if (result.rules) retentions.onCommand(command[1] as Command, commit.isReplay === true)
         if (commit.isReplay !== true) result.troubles?.forEach((it) => this.#troubles$.next(it))
@@ -125,7 +137,7 @@ class Server {
         take(1),
         switchMap(() => reportHeap(node)),
       ),
-      ...[RULES.fourth, RULES.fifth].map((rules) =>
+      ...[RULES.fourth, RULES.fifth, RULES.sixth].map((rules) =>
         upgradeOnRequest(
           node,
           this.#rules$,
@@ -151,14 +163,19 @@ class Server {
     }
   }
 
-  #onCommit(command: Command, { clock, changes = [] }: Result): void {
-    if (command.type === 'setSchedule' || command.type === 'advanceSchedules')
-      this.#schedules.onChange(command.type === 'setSchedule')
+  #onCommit(command: Command, result: Result, isNested: boolean): void {
+    const { clock, changes = [] } = result
+    const isSet = command.type === 'setSchedule' || command.type === 'setBoundedSchedule'
+    if (isSet || command.type === 'advanceSchedules') this.#schedules.onChange(isSet)
     if (SCHEDULING.has(command.type)) this.#scheduling$.next()
     if (clock !== undefined) this.#timekeeper.onClock(clock)
     const origin = 'session' in command && command.session?.origin
     if (origin) this.deaths.onCommandOf(origin)
-    const taker = command.type === 'add' && typeof command.taker === 'string' && command.taker
+    const taker =
+      command.type === 'add' &&
+      (isNested
+        ? this.#handOver.onEnqueued(command, result as Result<'add'>)
+        : typeof command.taker === 'string' && command.taker)
     for (const change of changes)
       this.#observers.notify(
         topicKey(change),
@@ -214,7 +231,9 @@ export function serveCoordination(node: CoordinationNode): CoordinationServer {
       if (!isForPart(what)) throw new ConfigError('topic', what, `['${PART}', { type, name }]`)
       check.topic(what[1], 'topic')
       const topic = what[1] as Topic
-      const source = { from: 1, ...sourceOf(server.changes(topic)) }
+      const isOld = topic.type === 'queue' && topic.knowsFew !== true
+      const changes$ = server.changes(topic).pipe(isOld ? wakeAllOfFew : identity)
+      const source = { from: 1, ...sourceOf(changes$) }
       if (topic.type !== 'process') return source
       server.deaths.onReturn(topic.name)
       return {
@@ -227,6 +246,15 @@ export function serveCoordination(node: CoordinationNode): CoordinationServer {
     },
   }
 }
+
+const isAmongFew = (wakeUp: unknown): wakeUp is Call => (wakeUp as Call | null)?.isAmongFew === true
+
+/** Workers up to 0.7 would wait ten times as long for a dead one, so they get the wake-ups of their own release. */
+const wakeAllOfFew = (wakeUps$: Observable<unknown>): Observable<unknown> =>
+  wakeUps$.pipe(
+    filter((wakeUp) => !isAmongFew(wakeUp) || wakeUp.first !== ''),
+    map((wakeUp) => isAmongFew(wakeUp) || wakeUp),
+  )
 
 /** Keeps no history: each connection begins with `null`, and its indexes only count the events. */
 function sourceOf(changes: Observable<unknown>): WatchSource<unknown> {

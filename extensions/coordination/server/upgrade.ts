@@ -34,7 +34,7 @@ export function upgradeRules(
   node: CoordinationNode,
   inForce$: BehaviorSubject<number>,
 ): Observable<unknown> {
-  if (allowsFifth(node)) return upgradeAtLevel(node, inForce$)
+  if (allows(node, RULES.fifth)) return upgradeAtLevel(node, inForce$)
   const sealed = (level: number) => (node.seal?.(level) ?? EMPTY).pipe(map(() => level))
   const earlier = [RULES.second, RULES.first].filter((rules) => rules > inForce$.value)
   return merge(...[RULES.third, ...earlier].map(sealed)).pipe(
@@ -45,13 +45,13 @@ export function upgradeRules(
   )
 }
 
-/** The level of the release that has brought the fourth rules, or the fifth. */
+/** The level of the release that has brought the fourth rules, or later ones. */
 const levelOf = (rules: number): number => rules + 1
 /** A waiting call asks again within this many ms. One that was refused must not seal the cluster later. */
 const REQUEST_LIFE = 1000
 
 /**
- * Switches to the fourth or fifth rules whenever `wanted$` emits. Their seal also ends the way back to the release before, and changes other
+ * Switches to the fourth or later rules whenever `wanted$` emits. Their seal also ends the way back to the release before, and changes other
  * rules of the cluster. So only an application that uses them gets them.
  */
 export const upgradeOnRequest = (
@@ -76,14 +76,14 @@ export const upgradeOnRequest = (
     ),
   )
 
-const allowsFifth = ({ tools }: CoordinationNode): boolean =>
-  (tools?.level?.() ?? 0) >= levelOf(RULES.fifth)
+const allows = ({ tools }: CoordinationNode, rules: number): boolean =>
+  (tools?.level?.() ?? 0) >= levelOf(rules)
 
 /** Never asks for the seal, so an upgraded cluster keeps its way back. */
-const whenFifthAllowed = (node: CoordinationNode): Observable<unknown> =>
+const whenAllowed = (node: CoordinationNode, rules: number): Observable<unknown> =>
   (node.tools?.steps$ ?? EMPTY).pipe(
     startWith(undefined),
-    filter(() => allowsFifth(node)),
+    filter(() => allows(node, rules)),
     take(1),
   )
 
@@ -91,13 +91,17 @@ const retryLater = ({ scheduler }: CoordinationNode) =>
   retry({ delay: () => timer(RETRY_DELAY, scheduler) })
 
 const upgradeAtLevel = (node: CoordinationNode, inForce$: Observable<number>) =>
-  whenFifthAllowed(node).pipe(
-    concatMap(() => switchTo(node, inForce$, RULES.fifth).pipe(retryLater(node))),
-  )
+  merge(
+    whenAllowed(node, RULES.fifth).pipe(
+      filter(() => !allows(node, RULES.sixth)),
+      map(() => RULES.fifth),
+    ),
+    whenAllowed(node, RULES.sixth).pipe(map(() => RULES.sixth)),
+  ).pipe(concatMap((rules) => switchTo(node, inForce$, rules).pipe(retryLater(node))))
 
 /** Tells the machine how large the heap of this server is, and again when the members change. */
 export const reportHeap = (node: CoordinationNode): Observable<unknown> =>
-  whenFifthAllowed(node).pipe(
+  whenAllowed(node, RULES.fifth).pipe(
     concatMap(() => node.members$ ?? EMPTY),
     filter(() => heapOf(node) !== undefined),
     switchMap(() => submitUpgrade(node, RULES.fifth).pipe(retryLater(node))),
@@ -115,7 +119,7 @@ function heapOf({ id, scheduler, members$ }: CoordinationNode): Command<'upgrade
 
 const submitUpgrade = (node: CoordinationNode, rules: number) =>
   defer(() => {
-    const heap = rules === RULES.fifth && heapOf(node)
+    const heap = rules >= RULES.fifth && heapOf(node)
     return submitTo(node, { type: 'upgrade', rules, ...(heap && { heap }) })
   })
 

@@ -38,7 +38,7 @@ const range = (length: number) => Array.from({ length }, (_, i) => i)
 function stateOf(size: number) {
   const state = coordination.coordination.initial.draft()
   const apply = (command: Command) => applyCommand(state.tables, command, POSITION, true).value
-  apply({ type: 'upgrade', rules: 5 })
+  apply({ type: 'upgrade', rules: 6 })
   for (const i of range(size)) {
     const own = `n${1e5 + i}`
     apply({ type: 'add', name, jobs: [{ value, once: own }, { value }] })
@@ -111,6 +111,7 @@ const COMMANDS: Rows<CommandType, Command> = {
   listen: () => ({ name }),
   setMaxRunning: () => ({ name, maxRunning: 1 }),
   setSchedule: () => newSchedule(name, 'x', '@daily', 1, {}),
+  setBoundedSchedule: () => newSchedule(name, 'x', '@daily', 1, { endAt: 1 }),
   deleteSchedule: () => ({ name, schedule: 'x', removeJobs: true }),
   runSchedule: () => ({ name, schedule: 'x', at: 1 }),
   advanceSchedules: ({ state }) => ({

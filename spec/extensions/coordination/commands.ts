@@ -58,6 +58,7 @@ export function randomCommand(
     at,
     wants: pick('share', 'all', 'weak', 'strong'),
     isBack: id % 2 === 0,
+    isAhead: id % 3 === 0,
     worker: jobs.length % 3,
     skipsSuspects: pick(true, false),
     retention: pick({}, { keepBytes: 3, keepFor: 100, keepFailed: 2, keepFailedFor: 300 }),
@@ -84,7 +85,15 @@ export function randomCommand(
       .scan([])
       .map(({ next, number }) => [next, number, at, at + 1, pick(true, false), 1, 2] as const)
     return pick<Command>(
-      { type: 'setSchedule', ...address, timing, job: job(), after: pick(at, undefined), next: at },
+      {
+        ...(rules >= 6 && id % 2 === 0
+          ? { type: 'setBoundedSchedule', timing: { ...timing, startAt: at, endAt: at + id } }
+          : { type: 'setSchedule', timing }),
+        ...address,
+        job: job(),
+        after: pick(at, undefined),
+        next: at,
+      },
       { type: 'deleteSchedule', ...address, removeJobs: pick(true, false) },
       { type: 'runSchedule', ...address, at },
       { type: 'advanceSchedules', at, advances },

@@ -73,6 +73,15 @@ describe.each(Object.entries(MACHINES))('a command of %s', (_, create) => {
     ])
   })
 
+  it('sets a schedule that begins and ends later', async () => {
+    const { apply, queue } = start(create())
+    const [startAt, endAt] = [new Date('2200-01-01T12:00Z'), Date.UTC(2201, 0)]
+    await apply(['setSchedule', 'x', '@daily', 1, { startAt, endAt }])
+    expect(await queue.schedules()).toMatchObject([
+      { startAt: +startAt, endAt, next: Date.UTC(2200, 0, 2) },
+    ])
+  })
+
   it('changes nothing if it throws', async () => {
     const { apply, queue } = start(create())
     await apply(['setSchedule', 'x', '@yearly', 1], ['enqueue', 1], ['enqueue', 2, { once: 'o' }])
@@ -119,6 +128,10 @@ it.each<[RegExp, ...unknown[]]>([
   [/when.*every/, 'x', { every: 1000, offset: 1 }, 1],
   [/name.*1 to 1024/, '', '@daily', 1],
   [/at most 16384 bytes/, 'x', '@daily', new Uint8Array(17_000)],
+  [/startAt.*valid Date/, 'x', '@daily', 1, { startAt: '2030-01-01' }],
+  [/startAt.*valid Date/, 'x', '@daily', 1, { startAt: null }],
+  [/endAt.*whole milliseconds/, 'x', '@daily', 1, { endAt: -1 }],
+  [/endAt.*no earlier than startAt/, 'x', '@daily', 1, { startAt: 2, endAt: 1 }],
   [/overlap/, 'x', '@daily', 1, { overlap: 'never' }],
 ])('a command and a queue refuse the same, with the reason %s', async (reason, ...given) => {
   const { apply, queue } = start(reducer)

@@ -2,7 +2,7 @@ import { NEVER, map, timer, type Observable } from 'rxjs'
 import { combine, type Machine } from 'rxraft'
 import { coordinate, coordination, type CoordinateOptions } from 'rxraft/coordination'
 import { seeded, type SizedOptions } from 'rxraft/testing'
-import type { NetworkOptions } from 'rxraft/transport/memory'
+import { latency, type NetworkOptions } from 'rxraft/transport/memory'
 import { onTestFinished } from 'vitest'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
 
@@ -15,7 +15,13 @@ type Options = Pick<
   | 'fingerprintEntries'
   | 'link'
   | 'shortcuts'
-> & { readonly isSlow?: boolean; readonly absent?: string; readonly epoch?: number }
+> & {
+  readonly isSlow?: boolean
+  readonly absent?: string
+  readonly epoch?: number
+  /** Milliseconds of each message. */
+  readonly latency?: number
+}
 
 /** Takes the types of the cluster from its machine. */
 const clusterFor = <S, C, R, Q, A>(_: Machine<S, C, R, Q, A>, links: NetworkOptions) =>
@@ -25,10 +31,11 @@ export const SHORT_SESSION = { sessionTimeout: 400 }
 
 /** Three servers with the default timeouts, in virtual time that promises can follow. Without a seed, `a` leads. */
 export function createWorld(options: Options = {}, settings: CoordinateOptions = {}) {
-  const { isSlow, absent, epoch = 0, seed, link, ...rest } = options
+  const { isSlow, absent, epoch = 0, seed, link: given, latency: ms, ...rest } = options
   const jitter = seeded(1)
   const members = [...'abc']
   const machine = combine(coordination)
+  const link: NetworkOptions['link'] = ms === undefined ? given : () => latency(ms, scheduler)
   const servers = clusterFor(machine, { reportsCrashes: true, ...(link && { link }) })
   const { clock: scheduler, pass, settle } = servers
   if (epoch > 0) pass(epoch)

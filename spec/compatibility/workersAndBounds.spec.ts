@@ -1,0 +1,95 @@
+import { firstValueFrom, NEVER } from 'rxjs'
+import { latency } from 'rxraft/transport/memory'
+import { VirtualClock } from '../../extensions/testing/simulation/time/virtualClock.ts'
+import { expect, it, onTestFinished } from 'vitest'
+import { ALL_BEHAVIOURS } from '../../lib/protocol/behaviours.ts'
+import * as NEW from '../extensions/admin/release.ts'
+import { loadRelease } from '../extensions/admin/support.ts'
+import { record } from '../extensions/coordination/world.ts'
+import { VirtualCluster } from '../support/virtualCluster.ts'
+
+const OLD = await loadRelease('0.7')
+
+/** Three servers that a release has begun, and `a` leads. */
+async function clusterOf(first: typeof NEW, ms = 1) {
+  const clock = new VirtualClock()
+  const servers = new VirtualCluster<unknown, unknown, unknown, unknown, unknown>(
+    { link: () => latency(ms, clock) },
+    clock,
+  )
+  onTestFinished(servers.stop)
+  function start(id: string, { engine, parts }: typeof NEW) {
+    servers.releases.set(id, engine.raft)
+    const node = servers.restart(id, {
+      members: [...'abc'],
+      machine: engine.combine(parts.coordination),
+      electionTimeout: [300, 600],
+      heartbeat: 100,
+      random: () => 'abc'.indexOf(id) / 3,
+      shortcuts: true,
+      [ALL_BEHAVIOURS]: true,
+    } as never)
+    return parts.coordinate(node, { timeout: 4000 })
+  }
+  const shops = [...'abc'].map((id) => start(id, first))
+  await servers.advance(1000, 100)
+  for (const shop of shops) void shop.unschedule('-')
+  await servers.advance(1000, 100)
+  return { servers, clock, shops, start }
+}
+
+/** The ms until a job starts although the first workers in line are gone. */
+async function delayOf(release: typeof NEW, count: number, gone: number, ms: number) {
+  const { servers, clock, shops } = await clusterOf(release, ms)
+  let startedAt = Infinity
+  const handle = () => ((startedAt = clock.now()), NEVER)
+  const workers = Array.from({ length: count }, (_, i) => {
+    const worker = record(shops[i % 3]!.queue('q').work(handle))
+    servers.pass(100)
+    return worker
+  })
+  for (const worker of workers.slice(0, gone)) worker.stop()
+  const addedAt = clock.now()
+  void shops[0]!.queue('q').add(1)
+  await servers.advance(500, 100)
+  return startedAt - addedAt
+}
+
+it.each([
+  [2, 1, 1],
+  [3, 1, 1],
+  [3, 2, 20],
+  [5, 1, 1],
+])(
+  'a job waits no longer than with 0.7: %i idle workers, of which %i are gone, links of %i ms',
+  async (...given) => {
+    const before = await delayOf(OLD, ...given)
+    expect(before).toBeLessThan(Infinity)
+    expect(await delayOf(NEW, ...given)).toBeLessThanOrEqual(before)
+  },
+)
+
+it('a schedule with startAt is refused beside a server of 0.7, and works once that is upgraded', async () => {
+  const { servers, start } = await clusterOf(OLD)
+  const deploy = async (id: string) => {
+    const shop = start(id, NEW)
+    await servers.advance(2000, 100)
+    return shop
+  }
+  await deploy('b')
+  const queue = (await deploy('c')).queue('q')
+  const set = () => servers.settle(queue.setSchedule('x', { every: 1000 }, 1, { startAt: 1e6 }))
+  await expect(set()).rejects.toThrow(/0\.7 or earlier.*upgrade every member/)
+  expect(await servers.settle(queue.schedules())).toEqual([])
+  await servers.settle(queue.setSchedule('y', '@yearly', 1))
+  const verdict = await servers.settle(firstValueFrom(servers.node('c').verify()))
+  expect(verdict).toMatchObject({ isEqual: true })
+
+  // The wish of the refused call runs out.
+  await servers.advance(2000, 100)
+  await deploy('a')
+  expect(servers.node('c').tools.level()).toBe(6)
+  await set()
+  expect(await servers.settle(queue.getSchedule('x'))).toMatchObject({ next: 1e6 })
+  expect(servers.node('c').tools.level()).toBe(7)
+})
