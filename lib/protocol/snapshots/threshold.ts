@@ -55,13 +55,22 @@ function isLong(state: State, after: Index, through: Index): boolean {
   const bytes = bytesAfter(log, after) - bytesAfter(log, through)
   if (config.isSnapshotProportional !== true) return isMany || bytes >= config.snapshotBytes
   const batches = batchesAfter(log, after) - batchesAfter(log, through)
-  // A start has all batches on the heap, which may be much smaller than a state of buffers.
-  if (batches >= config.snapshotEntries) return true
+  if (batches >= mostBatches(state)) return true
   const memory = bytes + BATCH_BYTES * batches
   return (
     (isMany || memory >= config.snapshotBytes) && memory >= snapshots.latestBytes * spread(state)
   )
 }
+
+/** So many batches fit into any heap. */
+const FEW_BATCHES = 16_384
+
+/**
+ * A start has all batches on the heap, which may be much smaller than a state of buffers. By default, four times `snapshotBytes`
+ * is a quarter of the memory at most.
+ */
+const mostBatches = ({ config }: State): number =>
+  Math.min(config.snapshotEntries, Math.max(FEW_BATCHES, (4 * config.snapshotBytes) / BATCH_BYTES))
 
 /** From 1 to 1.5, and different on each voter, so that they seldom write large snapshots at the same time. */
 function spread({ members, config }: State): number {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { append as appendToLog } from '../../../../lib/protocol/log.ts'
 import { isLogLong, isReplaySlow } from '../../../../lib/protocol/snapshots/threshold.ts'
 import { initialState } from '../../../../lib/protocol/state.ts'
 import { reduce } from '../../../../lib/protocol/step.ts'
@@ -395,6 +396,26 @@ describe('snapshots in proportion to the state', () => {
     expect(entriesUntilNext(afterSnapshotOf(12 * ENTRY, proportional))).toBe(12)
     expect(entriesUntilNext(afterSnapshotOf(12 * ENTRY, { snapshotBytes: 1 }))).toBe(1)
   })
+
+  it.each([
+    [2 ** 21, 32_768],
+    [2 ** 26, 40_000],
+  ])(
+    'with snapshotBytes of %i, no state is so large that a start needs over %i batches',
+    (snapshotBytes, count) => {
+      const { state } = afterSnapshotOf(ENTRY, proportional)
+      const log = appendToLog(state.log, logOf(Array<number>(count).fill(1), 2))
+      const config = { ...state.config, snapshotBytes, snapshotEntries: 40_000 }
+      const large = {
+        ...state,
+        log,
+        config,
+        snapshots: { ...state.snapshots, latestBytes: 2 ** 30 },
+      }
+      expect(isLogLong({ ...large, appliedIndex: count })).toBe(false)
+      expect(isLogLong({ ...large, appliedIndex: count + 1 })).toBe(true)
+    },
+  )
 
   it.each([
     [1, 1_000],
