@@ -53,9 +53,10 @@ class Fitter {
   fit(value: unknown, depth: number): unknown {
     if (typeof value !== 'object') return primitiveLeaf(value, 'state')
     if (value === null) return null
-    if (this.#seen.has(value)) return this.#again(value, depth)
+    if (this.#seen.has(value) || this.#copies.has(value)) return this.#again(value, depth)
     if (depth >= WHOLE_DEPTH) return UNFIT
-    this.#seen.add(value)
+    // A binary value has no parts, and always gets into `#copies`.
+    if (!ArrayBuffer.isView(value)) this.#seen.add(value)
     this.#open[depth] = value
     const fitted = this.#object(value, depth + 1)
     if (fitted === value) return value
