@@ -20,7 +20,7 @@ export const schedules: readonly Mutant[] = [
     known: [],
     defect: 'Setting the same timing moves `next`.',
     file: 'extensions/coordination/machine/storedSchedules.ts',
-    find: '= kept ?? command',
+    find: '= kept ?? (similar && withinBounds(similar, timing)) ?? command',
     replace: '= command',
     setting: RACES,
   },
