@@ -42,10 +42,10 @@ export async function openQueue(target: Target, name: string): Promise<JobQueue>
   const load = createRequire(join(target.libraries, 'package.json'))
   switch (target.name) {
     case 'rxraft':
-      return rxraft((ownShop ??= connectTo(target.address).shop), name)
+      return rxraft(await (ownShop ??= connectTo(target.address).shop), name)
     case 'rxraft in a follower':
     case 'rxraft in each replica':
-      return rxraft((ownShop ??= startNode(target.address)), name)
+      return rxraft(await (ownShop ??= startNode(target.address)), name)
     case 'BullMQ':
       return bullMq(load('bullmq') as BullMq, target.address, name)
     case 'pg-boss':
@@ -55,11 +55,12 @@ export async function openQueue(target: Target, name: string): Promise<JobQueue>
 }
 
 /** A process keeps its client or node for all runs, as an application does. */
-let ownShop: Shop | undefined
+let ownShop: Shop | Promise<Shop> | undefined
 
-function startNode(config: string): Shop {
+async function startNode(config: string): Promise<Shop> {
   const node = nodeOf(JSON.parse(config) as ServerConfig)
   node.connect()
+  await node.ready()
   return coordinate(node)
 }
 
