@@ -3,7 +3,7 @@ import { Observable, tap, type OperatorFunction, type SchedulerLike } from 'rxjs
 import type { Event } from '../../../lib/protocol/events.ts'
 import type { State } from '../../../lib/protocol/state.ts'
 import type { Step } from '../../../lib/protocol/turn.ts'
-import type { Millis } from '../../../lib/protocol/types.ts'
+import type { Index, Millis } from '../../../lib/protocol/types.ts'
 import type { HeapUse } from './heapUse.ts'
 
 /** From this share of the heap or the container on, a restore drops the old state. */
@@ -19,11 +19,16 @@ const TIGHT = 0.8
 export const restAfter = (heap: HeapUse, took: Millis): Millis =>
   heap.lasting() >= TIGHT * heap.limit ? took : 0
 
-/** Whether the old state has to go before `bytes` more of the snapshot are decoded. */
-function needsDrop(heap: HeapUse, { snapshots, appliedIndex }: State, bytes: number): boolean {
-  if (snapshots.restoring === undefined || snapshots.isStateDropped || appliedIndex === 0)
+interface Restoring {
+  readonly view: { readonly index: Index }
+  readonly pendingBytes: number
+}
+
+/** Whether the old state has to go before the next piece is decoded. A server that has just started has none. */
+function needsDrop(heap: HeapUse, { snapshots }: State, machine: Restoring): boolean {
+  if (snapshots.restoring === undefined || snapshots.isStateDropped || machine.view.index === 0)
     return false
-  const more = EXPANSION * bytes
+  const more = EXPANSION * machine.pendingBytes
   return Math.max((heap.used() + more) / heap.limit, heap.containerShare(more)) >= SHORT
 }
 
@@ -32,7 +37,7 @@ export const frugalRestore =
   (
     snapshots: OperatorFunction<Step, Event>,
     heap: HeapUse,
-    pendingBytes: () => number,
+    machine: Restoring,
     scheduler: SchedulerLike,
   ): OperatorFunction<Step, Event> =>
   (steps$) =>
@@ -40,7 +45,7 @@ export const frugalRestore =
       let state: State
       let start: Millis = 0
       const checkRoom = (): void => {
-        if (needsDrop(heap, state, pendingBytes()))
+        if (needsDrop(heap, state, machine))
           subscriber.next({ type: 'stateDropWanted', at: scheduler.now() })
       }
       const onStep = (step: Step): void => {

@@ -51,7 +51,8 @@ export class HeapWarning {
   onStep({ state, events, restore }: Step): void {
     const { restoring, latestBytes, isStateDropped = false } = state.snapshots
     if (restoring === undefined && state.catchUp === 'done') return this.end()
-    const before = this.#state ?? state
+    const isReplaying = this.#phase !== undefined && this.#phase.snapshot === undefined
+    const before = isReplaying ? this.#state! : state
     this.#state = state
     if (restore?.offset === 0) this.#size = latestBytes || sizeIn(events, state)
     const phase = this.#enter(restoring?.meta.index, isStateDropped)

@@ -1,0 +1,59 @@
+import { map, NEVER, startWith, Subject } from 'rxjs'
+import { expect, it } from 'vitest'
+import { VirtualClock } from '../../../../extensions/testing/simulation/time/virtualClock.ts'
+import type { Batch } from '../../../../lib/protocol/batch.ts'
+import type { Event } from '../../../../lib/protocol/events.ts'
+import type { Step } from '../../../../lib/protocol/turn.ts'
+import { frugalRestore, restAfter } from '../../../../node/machines/restoring/frugalRestore.ts'
+import { apply } from '../../../../operators/engine/effects/apply.ts'
+
+/** Each slice of work takes 30 ms. */
+function scene(lasting: number) {
+  const clock = new VirtualClock()
+  let busy = 0
+  return {
+    clock,
+    work: () => void (busy += 30),
+    scheduler: { now: () => clock.now() + busy, schedule: clock.schedule.bind(clock) },
+    heap: {
+      limit: 100,
+      used: () => lasting,
+      lasting: () => lasting,
+      containerShare: () => 0,
+      collected$: NEVER,
+    },
+  }
+}
+
+const RESTS = [
+  [79, 0],
+  [80, 30],
+]
+
+it.each(RESTS)('with %i of 100 bytes in use, a restore rests %i ms after a chunk', (used, rest) => {
+  const { clock, work, scheduler, heap } = scene(used)
+  const chunks = map((): Event => {
+    work()
+    return { type: 'pieceRestored', at: scheduler.now(), index: 1, isLast: false }
+  })
+  const [steps$, times] = [new Subject<Step>(), [] as number[]]
+  steps$
+    .pipe(frugalRestore(chunks, heap, { view: { index: 0 }, pendingBytes: 0 }, scheduler))
+    .subscribe(() => times.push(clock.now()))
+  steps$.next({ state: { snapshots: {} }, restore: {} } as Step)
+  clock.runUntil(100)
+  expect(times).toEqual([rest])
+})
+
+it.each(RESTS)('with %i of 100 bytes in use, a replay rests %i ms after a slice', (used, rest) => {
+  const { clock, work, scheduler, heap } = scene(used)
+  const committed: readonly Batch[] = [1, 2].map((index) => ({ index, count: 1 }) as Batch)
+  const applyBatch = (batch: Batch) => (work(), { batch, results: [] })
+  const times: number[] = []
+  NEVER.pipe(
+    startWith({ committed } as Step),
+    apply(applyBatch, scheduler, (took) => restAfter(heap, took)),
+  ).subscribe(() => times.push(clock.now()))
+  clock.runUntil(100)
+  expect(times).toEqual([0, rest])
+})
