@@ -30,7 +30,7 @@ export async function heapServers(kind: 'table' | 'map' = 'table') {
     await running.get(id)?.end()
     const program = release
       ? await released(resolve(PROGRAM), release)
-      : compile(PROGRAM, { rxraft: 'dist' })
+      : compile(PROGRAM, { rxraft: 'sources' })
     const options = JSON.stringify({ id, directory: join(root, id), peers: { a, b }, kind })
     const line = [process.execPath, '--expose-gc', `--max-old-space-size=${heap}`, program, options]
     // A crash must leave no core dump.
