@@ -66,7 +66,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.job }} has no server to spare. The next failure stops writes.'
+          summary: '{{ $labels.job }} has no server to spare. The next failure stops writes, or a server is full.'
           description: Restart nothing that works. Run `rxraft status`, and start or replace the server that is down, behind or full.
 
       - alert: RxraftServerDown
@@ -142,12 +142,12 @@ groups:
           description: Free space outside of the data directory, or enlarge the disk. The server continues without a restart.
 
       - alert: RxraftNearLimit
-        expr: rxraft_limit_used_bytes / rxraft_limit_bytes > 0.9
+        expr: rxraft_limit_near == 1 or rxraft_limit_used_bytes / rxraft_limit_bytes > 0.9 unless rxraft_limit_near
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} uses more than 90 % of its {{ $labels.resource }} limit.'
-          description: Delete data, or raise the limit on one server after another. In an application, that is --max-old-space-size of Node.js. See docs/operate/limits.md.
+          summary: '{{ $labels.instance }} is near its {{ $labels.resource }} limit.'
+          description: Delete data, or raise the limit on one server after another. For memory, the warning `memory-high` in its log names the limit, and the largest table or queue. See docs/operate/limits.md.
 
       - alert: RxraftLimitReached
         expr: rxraft_limit_reached == 1
@@ -155,7 +155,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.instance }} is at its {{ $labels.resource }} limit.'
-          description: Delete data, or raise the limit. `rxraft serve` refuses new data until then, but reads and deletes still work. In an application, the option `full$` has reported this, and commands still succeed unless its own code refuses them. See docs/operate/limits.md.
+          description: Delete data, or raise the limit. Until then, the cluster refuses puts, new jobs and commands with `grows`. Reads, deletes, workers and all other commands go on. A full learner of an application refuses nothing, and its own option `full$` only commands with `grows`. See docs/operate/limits.md.
 
       - alert: RxraftCertificateExpiring
         expr: rxraft_certificate_expiry_timestamp_seconds - time() < 14 * 86400

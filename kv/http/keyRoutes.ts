@@ -1,8 +1,10 @@
 import { NotLeader } from 'rxraft'
+import { heapBytes } from 'rxraft/internal'
 import { firstValueFrom, lastValueFrom } from 'rxjs'
 import { conditionFailed, conditionOf, conditionalReply } from './conditions.ts'
 import { digestOf, idempotencyKeyOf, idempotentCommands } from './idempotency.ts'
 import { expectedHashOf, replayed, writeIfValue } from './valueCondition.ts'
+import { holds } from '../store/machine.ts'
 import type { Command, Condition, Item, Outcome, Result, StoreNode, Write } from '../store/types.ts'
 import { sendLarge } from '../../extensions/admin/http/outflow.ts'
 import { integerParam } from '../../extensions/admin/http/parameters.ts'
@@ -21,8 +23,8 @@ import { currentStatus } from '../../extensions/admin/currentStatus.ts'
 import type { RequestContext } from '../../extensions/admin/http/requestContext.ts'
 import { encodeValue } from '../../extensions/admin/http/values.ts'
 
-/** Maximum bytes of values in one list. */
-const LIST_BYTES = 4 * 1024 * 1024
+/** Maximum bytes of values in one list. Its JSON takes several times as much of the heap, also on a full server. */
+const LIST_BYTES = Math.min(4 * 1024 * 1024, heapBytes() / 256)
 
 /** Bytes of a value that takes no more memory than its connection, and so never waits for any. */
 const SMALL_BYTES = 16 * 1024
@@ -83,7 +85,24 @@ const withTtl = (reply: HttpReply, seconds: number): HttpReply => ({
 })
 
 export async function remove(service: KeyServices, call: RequestContext): Promise<HttpReply> {
-  return write(service, call, ['delete', keyOf(call.rest), writeConditionOf(call)])
+  const command = ['delete', keyOf(call.rest), writeConditionOf(call)] as const
+  if (service.limits?.isCritical() && (await onlyAddsRecord(service.node, call, command)))
+    throw service.limits.refusal([service.node.id])!
+  return write(service, call, command)
+}
+
+/** A delete that finds nothing still stores its idempotency key, and many of them would end a full server. */
+async function onlyAddsRecord(
+  node: StoreNode,
+  { request }: RequestContext,
+  command: Extract<Write, readonly ['delete', ...unknown[]]>,
+): Promise<boolean> {
+  const text = idempotencyKeyOf(request)
+  if (text === undefined) return false
+  const [item] = (await firstValueFrom(node.query({ type: 'get', key: command[1] }))).items
+  if (item !== undefined && holds(command[2], item)) return false
+  const digest = digestOf(command, expectedHashOf(request))
+  return (await firstValueFrom(node.query({ type: 'record', text, digest }))).name === undefined
 }
 
 /** Waits for the result even if the client disconnects. */

@@ -12,7 +12,7 @@ export interface KeyServices {
   readonly changes: ChangeBuffer
   readonly clock: Pick<LogClock, 'now'>
   /** Memory and disk space. Default: no limits. */
-  readonly limits?: Pick<Limits, 'usage' | 'refusal'>
+  readonly limits?: Pick<Limits, 'usage' | 'refusal' | 'isCritical'>
   /** Maximum size of a value, in bytes. */
   readonly maxValueBytes: number
   /** Milliseconds between keep-alives of a watch. Default: 5,000. */

@@ -1,4 +1,4 @@
-import { setFlagsFromString } from 'node:v8'
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8'
 
 const MIB = 2 ** 20
 
@@ -18,7 +18,9 @@ let current = 0
  * V8 counts new buffers as growth of the heap. With a small heap and large values, it would collect all garbage
  * several times a second.
  */
-export function allowHeapGrowth(heap: number, limit: number): void {
+export function allowHeapGrowth(limit: number): void {
+  const old = getHeapSpaceStatistics().filter((space) => !space.space_name.startsWith('new_'))
+  const heap = old.reduce((sum, space) => sum + space.space_used_size, 0)
   const percent = growingPercent(heap, limit)
   if (percent !== current) setFlagsFromString(`--heap-growing-percent=${percent}`)
   current = percent

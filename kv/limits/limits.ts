@@ -11,22 +11,26 @@ import {
   of,
   skipWhile,
   tap,
+  timer,
   type Observable,
 } from 'rxjs'
-import { boundaryOf } from 'rxraft/internal'
+import { boundaryOf, type OwnLimit } from 'rxraft/internal'
 import { describeSpace } from '../coordination/space.ts'
-import type { LimitUsage } from '../../extensions/admin/limitUsage.ts'
+import {
+  memoryUsageOf,
+  type LimitUsage,
+  type MemoryUsage,
+} from '../../extensions/admin/limitUsage.ts'
 import type { LogLine } from '../../extensions/admin/monitoring/logLine.ts'
 import { formatBytes, formatList } from '../../extensions/admin/overview/view/format.ts'
 import type { StoreNode } from '../store/types.ts'
 import { compactNearLimit } from './compaction.ts'
 import { watchDisk } from './disk.ts'
-import { memoryLimits, watchMemory, type Memory } from './memory.ts'
-import { sizesWithin, type Sizes } from './sizes.ts'
-import { usageOf } from './usage.ts'
+import { allowHeapGrowth } from './heapGrowth.ts'
+import { memoryForSizes, sizesWithin, type Sizes } from './sizes.ts'
 
 export interface LimitOptions {
-  /** Bytes of heap and buffers from which puts are refused. Default: 45 % of the host's or container's memory. */
+  /** Bytes of heap and buffers from which puts are refused. Default: 90 % of the host's or container's memory, for the whole process. */
   readonly maxMemory?: number
   /** Bytes of log and snapshot from which puts are refused. Default: no limit. */
   readonly maxDisk?: number
@@ -40,35 +44,64 @@ export class OverLimit extends RaftError {
 /** Milliseconds for which refusals share one look at what uses the space. */
 const SPACE_INTERVAL = 5000
 
-/** Keeps a server from running out of memory or disk space. */
+/** Milliseconds between two looks at the node's figures. */
+const LOOK_INTERVAL = 200
+
+/** Beyond its limit by this factor, a server has used much of the room that it keeps. */
+const CRITICAL = 1.04
+
+const LIMIT_NAMES = {
+  heap: 'heap (--max-old-space-size of Node.js)',
+  container: 'memory (that of its host or container)',
+  flag: 'memory (--max-memory)',
+}
+
+type Node = Pick<StoreNode, 'status$' | 'snapshot' | 'query' | 'scheduler' | 'tools'>
+
+/** Keeps a server from running out of memory or disk space. Its node watches the memory. */
 export class Limits {
   readonly sizes: Sizes
   /** For the option of the node, which reports it to the leader. */
   readonly full$: Observable<boolean>
+  /** For the node's watch and its gate. */
+  readonly ownLimit: OwnLimit
 
-  readonly #memory: Memory
+  readonly #growthLimit: number
   readonly #usage$: BehaviorSubject<LimitUsage>
   /** The full servers, while this one leads. */
   #full: readonly NodeId[] = []
-  #node: Pick<StoreNode, 'query'> | undefined
+  #node: Node | undefined
   #space = { text: '', until: 0 }
 
   constructor(
     private readonly options: LimitOptions & { readonly id: NodeId; readonly data: string },
   ) {
-    this.#memory = memoryLimits(options.maxMemory)
-    this.sizes = sizesWithin(this.#memory, options.maxDisk, options.maxMemory)
-    const memory = usageOf(0, this.#memory.total, false)
-    this.#usage$ = new BehaviorSubject<LimitUsage>({ memory, disk: null })
+    const { maxDisk, maxMemory } = options
+    const memory = memoryForSizes(maxMemory)
+    this.sizes = sizesWithin(memory, maxDisk, maxMemory)
+    this.#growthLimit = Math.min(memory.heap, memory.total)
+    this.#usage$ = new BehaviorSubject<LimitUsage>({ memory: this.#memory(), disk: null })
     this.full$ = this.#usage$.pipe(
-      map(({ memory, disk }) => memory.isFull || disk?.isFull === true),
+      map(({ disk }) => disk?.isFull === true),
       distinctUntilChanged(),
     )
+    this.ownLimit = {
+      maxMemory,
+      refusal: (server) => this.refusal([server])!,
+      warning: (largest) =>
+        `${options.id} is near its limit of ${this.#memoryLimit()}${largest}. Delete keys, or raise the limit`,
+    }
   }
 
   /** The latest measurement. */
   usage(): LimitUsage {
-    return this.#usage$.value
+    return { memory: this.#memory(), disk: this.#usage$.value.disk }
+  }
+
+  /** Whether this server has gone on growing although it is full, and is about to die. */
+  isCritical(): boolean {
+    const { used, limit, isFull, kind } = this.#memory()
+    return isFull && kind !== 'flag' && used >= CRITICAL * limit
   }
 
   /** The error for a command that needs more space, if any server is full. Only the leader knows that by itself. */
@@ -83,15 +116,13 @@ export class Limits {
   }
 
   /** Measures while it is subscribed to. Emits when this server becomes full, and has space again. */
-  watch(
-    node: Pick<StoreNode, 'status$' | 'snapshot' | 'query' | 'scheduler'>,
-  ): Observable<LogLine> {
+  watch(node: Node): Observable<LogLine> {
     this.#node = node
     const { data, maxDisk } = this.options
-    const measured$ = combineLatest({
-      memory: watchMemory(this.#memory),
-      disk: maxDisk === undefined ? of(null) : watchDisk(data, maxDisk),
-    }).pipe(tap((usage) => this.#usage$.next(usage)))
+    const measured$ = combineLatest([
+      maxDisk === undefined ? of(null) : watchDisk(data, maxDisk),
+      timer(0, LOOK_INTERVAL).pipe(tap(() => allowHeapGrowth(this.#growthLimit))),
+    ]).pipe(tap(([disk]) => this.#usage$.next({ memory: this.#memory(), disk })))
     // The node's own `status$` would copy the status in each step.
     const status$ = boundaryOf(node)?.inner(node, 'status$') ?? node.status$
     const reported$ = status$.pipe(
@@ -99,7 +130,9 @@ export class Limits {
       catchError(() => EMPTY),
     )
     const compacted$ = compactNearLimit(node, this.#usage$)
-    const changed$ = this.full$.pipe(
+    const changed$ = this.#usage$.pipe(
+      map(({ memory, disk }) => memory.isFull || disk?.isFull === true),
+      distinctUntilChanged(),
       skipWhile((isFull) => !isFull),
       map((isFull) => ({
         code: isFull ? 'over-limit' : 'below-limit',
@@ -111,6 +144,17 @@ export class Limits {
     return merge(changed$, merge(measured$, reported$, compacted$).pipe(ignoreElements()))
   }
 
+  #memory(): MemoryUsage {
+    const usage = memoryUsageOf(this.#node?.tools)
+    const isByFlag = usage.kind === 'container' && this.options.maxMemory !== undefined
+    return isByFlag ? { ...usage, kind: 'flag' } : usage
+  }
+
+  #memoryLimit(): string {
+    const { limit, kind = 'heap' } = this.#memory()
+    return `${formatBytes(limit)} of ${LIMIT_NAMES[kind]}`
+  }
+
   #describeSpace(): string {
     const now = performance.now()
     if (now >= this.#space.until)
@@ -119,12 +163,10 @@ export class Limits {
   }
 
   #reason(): string {
-    const { memory, disk } = this.usage()
-    const [{ limit }, kind] = disk?.isFull
-      ? [disk, 'disk space (--max-disk)']
-      : memory.limit === this.#memory.total
-        ? [memory, 'memory (--max-memory)']
-        : [memory, "heap (45 % of Node.js's --max-old-space-size)"]
-    return `${this.options.id} is at its limit of ${formatBytes(limit)} of ${kind}`
+    const { disk } = this.#usage$.value
+    const limit = disk?.isFull
+      ? `${formatBytes(disk.limit)} of disk space (--max-disk)`
+      : this.#memoryLimit()
+    return `${this.options.id} is at its limit of ${limit}`
   }
 }

@@ -1,4 +1,5 @@
-import type { Memory } from './memory.ts'
+import { totalmem } from 'node:os'
+import { containerBytes, heapLimit } from 'rxraft/internal'
 
 const MIB = 2 ** 20
 
@@ -15,6 +16,20 @@ export interface Sizes {
   readonly file: { readonly segmentSize?: number }
   readonly changes: { readonly changes?: number; readonly bytes?: number }
 }
+
+/** Bytes of JavaScript's heap, and of the heap together with buffers. Large values are in buffers. */
+interface Memory {
+  readonly heap: number
+  readonly total: number
+}
+
+/** The sizes follow this share of the memory, so that they fit into the room that a full server has left. */
+const SHARE = 0.45
+
+export const memoryForSizes = (maxMemory: number | undefined): Memory => ({
+  heap: Math.floor(SHARE * heapLimit()),
+  total: maxMemory ?? Math.floor(SHARE * Math.min(totalmem(), containerBytes())),
+})
 
 /** Shrinks what a server keeps besides its keys. Under a small limit, that alone would fill it for good. */
 export function sizesWithin(

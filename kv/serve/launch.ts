@@ -10,6 +10,7 @@ import type { Limits } from '../limits/limits.ts'
 import type { ServeOptions } from '../serveOptions.ts'
 import { commandCodec } from '../store/codec.ts'
 import { filterFingerprints } from '../store/fingerprints.ts'
+import { growth } from '../store/growth.ts'
 import { MAX_KEY_BYTES } from '../store/keys.ts'
 import { store } from '../store/machine.ts'
 import type { StoreNode } from '../store/types.ts'
@@ -44,7 +45,7 @@ export function engineOptions(options: ServeOptions, parts?: NodeParts) {
   const maxCommandBytes = maxValueBytes + COMMAND_BYTES
   return {
     ...(parts && { ...parts.limits.sizes.node, full$: parts.limits.full$ }),
-    machine: store,
+    machine: parts ? { ...store, growth, ownLimit: parts.limits.ownLimit } : store,
     // `logLines` prints what an operator needs.
     log: false as const,
     // The checks for reducers in development would only cost time.

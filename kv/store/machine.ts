@@ -140,7 +140,7 @@ const failed = (
   { ok: false, reason, version: current?.version ?? 0 },
 ]
 
-function holds(condition: Condition, current: Entry | undefined): boolean {
+export function holds(condition: Condition, current: Entry | undefined): boolean {
   if (condition === null) return true
   if (condition === 'absent') return current === undefined
   if (condition === 'present') return current !== undefined

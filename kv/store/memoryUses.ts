@@ -2,8 +2,8 @@ import { declaredUses, type MemoryUse } from 'rxraft/internal'
 import type { Store } from './state.ts'
 
 /** Roughly the memory of each, without the data of users. */
-const KEY_BYTES = 320
-const RECORD_BYTES = 350
+export const KEY_BYTES = 320
+export const RECORD_BYTES = 350
 
 /** What a server names when its memory runs short. */
 export function memoryUses({ entries, bytes, answers, coordination }: Store): MemoryUse[] {

@@ -9,8 +9,19 @@ export interface Growth<S = unknown, C = unknown> {
   heldIn(state: S): number
 }
 
+/** For the store, which has a flag, errors and log lines of its own. */
+export interface OwnLimit {
+  /** Bytes of heap and buffers at which the server is full, in place of its container's limit. */
+  readonly maxMemory: number | undefined
+  /** Stands in for `NoSpace`. */
+  refusal(server: string): Error
+  /** The text of `memory-high`. `largest` is a clause to append, or empty. */
+  warning(largest: string): string
+}
+
 export interface Growing {
   readonly growth?: Growth | undefined
+  readonly ownLimit?: OwnLimit | undefined
 }
 
 /** Whether any command is declared with `grows`. */

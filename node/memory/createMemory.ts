@@ -8,9 +8,9 @@ import type { MemoryUsage } from '../../lib/types/toolTypes.ts'
 import type { MachineDriver } from '../machines/driver.ts'
 import type { Reporting } from '../notices/notices.ts'
 import { DataOfMachine } from './dataOfMachine.ts'
-import { gaugeOfProcess, SHARES_HOST } from './gauge.ts'
+import { gaugeOfProcess, SHARES_HOST, withContainer } from './gauge.ts'
 import { describeLargest } from './largest.ts'
-import { MemoryWatch } from './memoryWatch.ts'
+import { fullLevel, MemoryWatch } from './memoryWatch.ts'
 import { reportRoom, withNotices } from './reportMemory.ts'
 
 interface Settings extends Reporting {
@@ -47,9 +47,12 @@ export function createMemory(
     if (SHARES_HOST in options) processes = Math.max(1, serversOf(members).length)
     return disk.isLoaded && snapshots.restoring === undefined ? appliedIndex : undefined
   }
+  const { maxMemory } = data.ownLimit ?? {}
+  const limited =
+    gauge && maxMemory ? withContainer(gauge, maxMemory / fullLevel(gauge.limits.heap)) : gauge
   const watch =
-    gauge &&
-    new MemoryWatch(gauge, {
+    limited &&
+    new MemoryWatch(limited, {
       applied,
       bytesAfter: (index) => bytesAfter(core().state.log, index),
       canRefuse: (it) => data.canRefuse(it),
@@ -65,7 +68,7 @@ export function createMemory(
     map(() => data.declares),
     first(Boolean, false),
   )
-  const reading$ = watch?.reading$.pipe(withNotices(notices, largest))
+  const reading$ = watch?.reading$.pipe(withNotices(notices, largest, data.ownLimit))
   // Only `grows` makes the other servers act on it. A machine in a thread declares that once it is open.
   const isReported$ = isFull$.pipe(switchMap((isFull) => (isFull ? declared$ : of(false))))
   return {

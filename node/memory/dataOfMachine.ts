@@ -1,6 +1,6 @@
 import { memoryOfValue } from '../../lib/codec/memory.ts'
 import { findRule, rulesOf, type CommandRules } from '../../lib/support/commandRules.ts'
-import { declaresGrowth, type Growing } from '../../lib/support/growth.ts'
+import { declaresGrowth, type Growing, type OwnLimit } from '../../lib/support/growth.ts'
 import type { MachineDriver } from '../machines/driver.ts'
 
 /** A row's place in its table, or a job that the command enqueues. */
@@ -40,6 +40,10 @@ export class DataOfMachine {
       // A malformed command gets its error from the machine.
       return 0
     }
+  }
+
+  get ownLimit(): OwnLimit | undefined {
+    return this.machine.ownLimit
   }
 
   /** Whether commands are declared with `grows`, or the services hold these bytes. */

@@ -11,6 +11,7 @@ export interface Sizes {
 export interface Usage extends Sizes {
   /** New objects. Those that live join `heap` at the next collections, all at once. */
   readonly young: number
+  readonly buffers: number
 }
 
 export interface Gauge {
@@ -49,15 +50,26 @@ export function gaugeOfProcess(processes = () => 1): Gauge | undefined {
           reserved += space.physical_space_size
         } else heap += space.space_used_size
       }
+      const buffers = v8.getHeapStatistics().external_memory
       // The resident size would count memory that the allocator keeps after a delete.
-      const estimate = heap + reserved + v8.getHeapStatistics().external_memory
+      const estimate = heap + reserved + buffers
       const isNear = estimate > limits.container / 2
       const total = isNear ? Math.min(estimate, process.memoryUsage.rss()) : estimate
-      return { heap, young, container: total }
+      return { heap, young, buffers, container: total }
     },
     collect,
   }
 }
+
+/** Counts only heap and buffers as the container, which then has this size. */
+export const withContainer = (gauge: Gauge, size: number): Gauge => ({
+  ...gauge,
+  limits: { heap: gauge.limits.heap, container: size },
+  read() {
+    const usage = gauge.read()
+    return { ...usage, container: usage.heap + usage.buffers }
+  },
+})
 
 /** Collects in small steps. `gc()` would stop a server with a large heap for long enough to cause an election. */
 function collect(when: 'eager' | 'lazy'): Promise<unknown> {

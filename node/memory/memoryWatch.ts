@@ -12,7 +12,7 @@ export const LAST = 0.97
 const RESERVE = 9 * 2 ** 20
 
 /** The share of its limits from which a server is full. */
-const fullLevel = (heap: number): number => Math.max(0.75, Math.min(0.9, 1 - RESERVE / heap))
+export const fullLevel = (heap: number): number => Math.max(0.75, Math.min(0.9, 1 - RESERVE / heap))
 
 /** Bytes a millisecond: more than commands can add. */
 const MAX_GROWTH = 200_000
@@ -168,7 +168,7 @@ export class MemoryWatch {
     return {
       kind,
       used: Math.round(sizes[kind]),
-      limit: Math.floor(this.#level * limits[kind]),
+      limit: Math.round(this.#level * limits[kind]),
       size: limits[kind],
       isHigh: this.#high.isPassed || this.#full.isPassed,
       isFull: this.#full.isPassed,

@@ -16,6 +16,7 @@ import {
 import type { Event } from '../../lib/protocol/events.ts'
 import { ROOM_LIFETIME } from '../../lib/protocol/room.ts'
 import type { Room } from '../../lib/protocol/types.ts'
+import type { OwnLimit } from '../../lib/support/growth.ts'
 import type { Notices } from '../notices/notices.ts'
 import type { Reading } from './memoryWatch.ts'
 import { freedMessage, fullMessage, highMessage } from './wording.ts'
@@ -55,11 +56,16 @@ export const reportRoom = (
 export function withNotices(
   notices: Pick<Notices, 'report'>,
   largest: (reading: Reading) => string,
+  own?: Pick<OwnLimit, 'warning'>,
 ): MonoTypeOperatorFunction<Reading> {
   let [wasHigh, wasFull] = [false, false]
   return tap((reading) => {
-    const { isHigh, isFull } = reading
-    if (isHigh && !wasHigh) notices.report('memory-high', highMessage(reading, largest(reading)))
+    // The store reports by itself that it is full.
+    const [isHigh, isFull] = [reading.isHigh, reading.isFull && own === undefined]
+    if (isHigh && !wasHigh) {
+      const clause = largest(reading)
+      notices.report('memory-high', own?.warning(clause) ?? highMessage(reading, clause))
+    }
     if (isFull && !wasFull) notices.report('memory-full', fullMessage(reading, largest(reading)))
     if (wasFull && !isFull) notices.report('memory-freed', freedMessage(reading))
     if (wasHigh && !isHigh) notices.report('memory-normal', freedMessage(reading))

@@ -43,7 +43,7 @@ async function fill(store: StoreClient, value: Uint8Array, step: number) {
 test.each([
   {
     limit: '--max-old-space-size',
-    nodeFlags: ['--max-old-space-size=100'],
+    nodeFlags: ['--max-old-space-size=64'],
     flags: [],
     bytes: 64,
     step: 1_000,
@@ -71,6 +71,47 @@ test.each([
       await Promise.all(range(from, step).map((key) => firstValueFrom(store.delete(key))))
     }
     await whenPutGets(second, 200)
+  },
+)
+
+test(
+  'a store fills most of a small heap, and then answers probes, lists, watches and deletes that free nothing',
+  { timeout: 300_000 },
+  async () => {
+    const address = `127.0.0.1:${(await freePorts(1))[0]}`
+    const nodeFlags = ['--max-old-space-size=64']
+    const server = servers.start('a', { founders: ['a'], nodeFlags, args: ['--clients', address] })
+    await servers.leader()
+    const store = connect({ servers: [address], timeout: 30_000 })
+    onTestFinished(() => store.close())
+    // JSON takes six characters for each of these bytes.
+    for (let i = 0; i < 32; i++) await put(server, `large/${i}`, new Uint8Array(250_000))
+    const { error } = await fill(store, new Uint8Array(32), 1_000)
+    expect(error).toMatchObject({ kind: 'over-limit', outcome: 'none' })
+    const { memory } = await limitsOf(server)
+    expect(memory).toMatchObject({ kind: 'heap', isFull: true })
+    expect(memory.limit).toBeGreaterThan(0.8 * 64 * 2 ** 20)
+    expect(server.output()).toMatch(/a is near its limit .* the largest is the store, with .* keys/)
+
+    const paths = ['/healthz', '/readyz', '/metrics', '/kv?prefix=large/', '/kv?limit=1000']
+    const watches = await Promise.all(range(0, 20).map(() => fetch(`${server.http}/watch`)))
+    const replies = await Promise.all(
+      range(0, 4).flatMap(() => paths.map((path) => ask(server.http, path))),
+    )
+    expect(new Set([...watches, ...replies].map(({ status }) => status))).toEqual(new Set([200]))
+
+    const remove = (key: string, name: string) =>
+      ask(server.http, `/kv/${key}`, {
+        method: 'DELETE',
+        headers: { 'idempotency-key': name.padEnd(255, '.') },
+      })
+    for (let from = 0, statuses = [404]; !statuses.includes(507); from += 50) {
+      const removed = await Promise.all(range(from, 50).map((name) => remove('missing', name)))
+      statuses = removed.map(({ status }) => status)
+    }
+    // The second one is a retry, which finds its record.
+    for (let i = 0; i < 2; i++) expect((await remove('key-1', 'useful')).status).toBe(200)
+    await Promise.all(watches.map(async ({ body }) => body!.cancel()))
   },
 )
 

@@ -1,6 +1,7 @@
 import { getHeapStatistics } from 'node:v8'
 import { asyncScheduler, Observable, Subject, type SchedulerLike, type Subscriber } from 'rxjs'
 import { Overloaded } from '../../../lib/protocol/errors.ts'
+import { containerBytes } from '../../../lib/support/memory.ts'
 
 /** A client, as far as its responses take memory. */
 export interface Recipient {
@@ -43,10 +44,14 @@ export class ResponseBudget {
   #wasShort = false
   #isSweeping = false
 
-  /** `bytes` defaults to 32 MiB, or a sixteenth of a smaller heap. One response may exceed it. */
+  /** `bytes` defaults to 32 MiB, or less, so that all budgets fit into what a full server has left. One response may exceed it. */
   constructor(
     private readonly scheduler: SchedulerLike = asyncScheduler,
-    private readonly bytes = Math.min(32 * 2 ** 20, getHeapStatistics().heap_size_limit / 16),
+    private readonly bytes = Math.min(
+      32 * 2 ** 20,
+      getHeapStatistics().heap_size_limit / 16,
+      containerBytes() / 32,
+    ),
   ) {}
 
   /** Emits when there may be room again, after `hasRoom` has returned false. */

@@ -1,4 +1,3 @@
-import { getHeapStatistics } from 'node:v8'
 import { share, Subscription, takeUntil, type Observable } from 'rxjs'
 import { boundaryOf } from 'rxraft/internal'
 import type { AccessGuard } from '../access/guard.ts'
@@ -6,7 +5,7 @@ import type { AnyNode } from '../anyNode.ts'
 import { latestOf } from '../currentStatus.ts'
 import { Forwarder } from '../http/forwarding.ts'
 import type { Router } from '../http/respond.ts'
-import type { MeasuredLimits } from '../limitUsage.ts'
+import { memoryUsageOf, type MeasuredLimits } from '../limitUsage.ts'
 import { listedMembers } from '../memberList.ts'
 import { Contacts } from '../monitoring/contacts.ts'
 import { logLines } from '../monitoring/logLines.ts'
@@ -59,8 +58,8 @@ function start(node: AnyNode, directory: string | undefined): Omit<NodeRouter, '
   const overview = createOverview(
     described({
       host: 'application',
-      // The application decides what `full$` refuses, so the dashboard claims no outage.
-      limits: heapLimits(() => false),
+      // `full$` refuses nothing without `grows`, so the dashboard asks the node's state about it.
+      limits: memoryLimit(node, () => false),
       metrics$: monitor.metrics$,
       namesOf: namesIn,
       measure: async () => ({ hasJobs: await hasJobs() }),
@@ -68,7 +67,7 @@ function start(node: AnyNode, directory: string | undefined): Omit<NodeRouter, '
     {},
     tunnelTo,
   )
-  const limits = heapLimits(() => latestOf(node.status$)?.full.includes(node.id) === true)
+  const limits = memoryLimit(node, () => latestOf(node.status$)?.full.includes(node.id) === true)
   const certificates = () => certificatesOf(node)
   const services = { contacts, monitor, overview, page, tunnelTo, limits, certificates }
   let isStopping = false
@@ -112,11 +111,11 @@ function passive(node: AnyNode): AnyNode {
   }
 }
 
-/** The one limit that every application has. */
-const heapLimits = (isFull: () => boolean): MeasuredLimits => ({
+/** The one limit that every application has. `isReported` stands for its own `full$`. */
+const memoryLimit = ({ tools }: AnyNode, isReported: () => boolean): MeasuredLimits => ({
   usage: () => {
-    const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics()
-    return { memory: { used, limit, isFull: isFull() }, disk: null }
+    const memory = memoryUsageOf(tools)
+    return { memory: { ...memory, isFull: memory.isFull || isReported() }, disk: null }
   },
 })
 

@@ -76,10 +76,12 @@ function ofLimits({ limits }: MetricsServices): Family[] {
       const value = usage?.[resource]?.[field]
       return value === undefined ? [] : { labels: { resource }, value: Number(value) }
     })
+  const near = usage && [{ labels: { resource: 'memory' }, value: usage.memory.isHigh ? 1 : 0 }]
   return [
-    gauge('rxraft_limit_bytes', 'Usage from which puts are refused.', each('limit')),
+    gauge('rxraft_limit_bytes', 'Usage from which the server is full.', each('limit')),
     gauge('rxraft_limit_used_bytes', 'Usage that counts against the limit.', each('used')),
-    gauge('rxraft_limit_reached', 'Whether the limit refuses puts.', each('isFull')),
+    gauge('rxraft_limit_reached', 'Whether the server is full.', each('isFull')),
+    gauge('rxraft_limit_near', 'Whether the server warns that it is short of memory.', near),
   ]
 }
 

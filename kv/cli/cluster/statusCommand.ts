@@ -118,9 +118,9 @@ function formatLimits(limits: LimitUsage | undefined): string {
   const parts = (['memory', 'disk'] as const).flatMap((name) => {
     const usage = limits?.[name]
     if (!usage) return []
-    return [
-      `${name} ${formatBytes(usage.used)} of ${formatBytes(usage.limit)}${usage.isFull ? ' (full)' : ''}`,
-    ]
+    const isHigh = name === 'memory' && limits.memory.isHigh
+    const mark = usage.isFull ? ' (full)' : isHigh ? ' (high)' : ''
+    return [`${name} ${formatBytes(usage.used)} of ${formatBytes(usage.limit)}${mark}`]
   })
   return parts.length === 0 ? '' : `; ${parts.join(', ')}`
 }

@@ -9,7 +9,7 @@ export type LimitFlags = Pick<ServeOptions, 'maxMemory' | 'maxDisk' | 'keepSegme
 export const limitOptions = (): Option[] => [
   new Option(
     '--max-memory <size>',
-    "refuse puts from this much memory on, such as 2GB; default: 45 % of the host's or container's",
+    "refuse puts from this much memory on, such as 2GB; default: 90 % of the host's or container's",
   ).argParser(parseWith(parseLimit)),
   new Option(
     '--max-disk <size>',

@@ -30,7 +30,7 @@ export interface SpaceContext {
   }
   readonly settings: { readonly scheduler: SchedulerLike }
   readonly memory: {
-    readonly data: Pick<DataOfMachine, 'declaredBy' | 'addedBy'>
+    readonly data: Pick<DataOfMachine, 'declaredBy' | 'addedBy' | 'ownLimit'>
     readonly watch: Watch | undefined
   }
 }
@@ -73,7 +73,7 @@ export class SpaceCheck {
       // Only its state tells whether a schedule or a value is new.
       if (declared === 0 && !answersStaleReads(core.state))
         return this.#unlessStopped(core.state$.pipe(first(answersStaleReads)))
-      throw new NoSpace(whyRefused(full.server, full.shortage!))
+      throw this.#refusal(full.server, full.shortage!)
     }
     if (watch === undefined) return undefined
     const room = rooms.reduce((least, it) => Math.min(least, it.free), watch.latest.room)
@@ -83,6 +83,10 @@ export class SpaceCheck {
     this.#isMeasured = false
     this.#charged += cost
     return undefined
+  }
+
+  #refusal(...why: Parameters<typeof whyRefused>): Error {
+    return this.context.memory.data.ownLimit?.refusal(why[0]) ?? new NoSpace(whyRefused(...why))
   }
 
   /** This server's own watch knows sooner than its state. */
@@ -110,7 +114,7 @@ export class SpaceCheck {
       concatMap(() => watch.measure(bytes)),
       map(({ used, size, kind }) => {
         if (bytes > LEAST_CREDIT && used + bytes > LAST * size)
-          throw new NoSpace(whyRefused(core.state.config.id, kind, bytes))
+          throw this.#refusal(core.state.config.id, kind, bytes)
         this.#charged = 0
         this.#isMeasured = true
       }),

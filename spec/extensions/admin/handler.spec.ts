@@ -4,8 +4,8 @@ import { createRequire } from 'node:module'
 import type { AddressInfo } from 'node:net'
 import { fastify } from 'fastify'
 import { Packr } from 'msgpackr'
-import { config, Subject } from 'rxjs'
-import { combine, msgpack, raft } from 'rxraft'
+import { config, of, Subject } from 'rxjs'
+import { combine, defineMachine, msgpack, raft } from 'rxraft'
 import { admin, type Admin } from 'rxraft/admin'
 import { coordination } from 'rxraft/coordination'
 import { file } from 'rxraft/storage/file'
@@ -114,6 +114,27 @@ describe('admin()', () => {
     await events.text()
     expect((await ask(url, '/healthz')).status).toBe(503)
   })
+
+  it.each([
+    [true, 5, 'Limit reached. New data is refused.'],
+    [false, 0, 'Healthy.'],
+  ])(
+    'stays ready while it is full, and says if that refuses data: grows %s',
+    async (grows, code, text) => {
+      const add = { grows, apply: (n: number) => [n + 1, n] as const }
+      const machine = defineMachine({ initial: 0, commands: { add } })
+      const node = connected(raft({ id: 'a', machine, log: false, full$: of(true) }))
+      const url = await served(admin(node, { token }))
+      await node.ready()
+      await expect
+        .poll(() => cli(url, 'status --check'), { timeout: 20_000 })
+        .toEqual({ code, text: containing(text) })
+      for (const path of ['/healthz', '/readyz']) expect((await ask(url, path)).status).toBe(200)
+      expect((await ask(url, '/metrics', { headers })).text).toContain(
+        `rxraft_limit_bytes{resource="memory"} ${node.tools.memory()!.limit}\n`,
+      )
+    },
+  )
 
   it('has the metrics of all alerts', async () => {
     const storage = file(newDirectory(), { segmentSize: 1 << 16 })

@@ -208,6 +208,25 @@ tests:
           - { labels: '{alertname="RxraftNearLimit"}', value: 1 }
           - { labels: '{alertname="RxraftCertificateExpiring"}', value: 1 }
 
+  - name: a server that warns of its memory raises an alert, and one with much garbage does not
+    interval: 1m
+    input_series:
+      - series: rxraft_server_info{job="shop"}
+        values: 1x60
+      - series: rxraft_limit_near{job="shop",instance="a",resource="memory"}
+        values: 1x60
+      - series: rxraft_limit_near{job="shop",instance="b",resource="memory"}
+        values: 0x60
+      - series: rxraft_limit_used_bytes{job="shop",instance="b",resource="memory"}
+        values: 95x60
+      - series: rxraft_limit_bytes{job="shop",instance="b",resource="memory"}
+        values: 100x60
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="RxraftNearLimit",instance="a"}', value: 1 }
+
   - name: a full server raises an alert
     interval: 1m
     input_series:

@@ -108,11 +108,19 @@ const isAlike = ({ state: a }: Step, { state: b }: Step): boolean =>
   a.isFull === b.isFull &&
   a.catchUp === b.catchUp
 
+const SHORTAGES = {
+  heap: '--max-old-space-size',
+  container: 'memory',
+  flag: '--max-memory',
+} as const
+
 function shortageOf(step: Step | undefined, limits: FactSources['limits']): Shortage | null {
   if (step?.state.disk.isFull) return 'disk'
   const { memory, disk } = limits.usage()
   if (disk?.isFull) return '--max-disk'
-  return memory.isFull ? '--max-memory' : null
+  if (memory.isFull) return SHORTAGES[memory.kind ?? 'container']
+  const own = step?.state.rooms.find(({ server }) => server === step.state.config.id)
+  return own?.shortage === 'reported' ? 'full$' : null
 }
 
 /** The headline changes with the connection, if the transport has one. */

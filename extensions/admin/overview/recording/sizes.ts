@@ -16,10 +16,15 @@ export const watchSizes = (sources: FactSources): Observable<Partial<Facts>> =>
       ])
       return parts.reduce<Partial<Facts>>(
         (facts, part) => (part.status === 'fulfilled' ? { ...facts, ...part.value } : facts),
-        { memory: roundedUsage(sources.limits.usage().memory) },
+        { memory: memoryOf(sources) },
       )
     }),
   )
+
+function memoryOf({ limits }: FactSources): Facts['memory'] {
+  const { memory } = limits.usage()
+  return { ...roundedUsage(memory), ...(memory.isHigh && { isHigh: true }) }
+}
 
 async function filesOf({ data }: FactSources): Promise<Partial<Facts>> {
   if (data === undefined) return {}
