@@ -3,7 +3,7 @@ import { isInstance, isPlainObject, prototypeOf } from '../protocol/support/valu
 import { isReserved, WHOLE_FIELDS } from './encode.ts'
 import { WHOLE_DEPTH } from './format.ts'
 import { objectLeaf, primitiveLeaf, UNFIT } from './leaves.ts'
-import { pack, packWithPointers } from './msgpackr.ts'
+import { pack, packWithPointers, Raw } from './msgpackr.ts'
 import { Pointers } from './pointers.ts'
 import type { Detach } from './tables.ts'
 import { hasLoneSurrogate } from './utf8.ts'
@@ -72,7 +72,7 @@ class Fitter {
   #object(value: object, depth: number): unknown {
     if (Array.isArray(value)) return this.#list(value, depth)
     if (isPlainObject(value)) return this.#fields(value as Record<string, unknown>, depth)
-    return objectLeaf(value, 'state') ?? (isInstance(value, Map) ? this.#map(value, depth) : UNFIT)
+    return leafOf(value) ?? (isInstance(value, Map) ? this.#map(value, depth) : UNFIT)
   }
 
   #list(items: unknown[], depth: number): unknown {
@@ -128,6 +128,16 @@ class Fitter {
     }
     return fitted
   }
+}
+
+/** By size, for a short `Uint8Array`. Each job and each key of the store has one, and a new head takes more heap than its bytes. */
+const shortHeads: (readonly number[])[] = []
+
+function leafOf(value: object): Raw | undefined {
+  const isShort = prototypeOf(value) === Uint8Array.prototype && (value as Uint8Array).length < 512
+  if (!isShort) return objectLeaf(value, 'state')
+  const bytes = value as Uint8Array
+  return new Raw((shortHeads[bytes.length] ??= objectLeaf(bytes, 'state')!.head), bytes)
 }
 
 /** msgpackr knows a class by `constructor`, and so misses a subclass and another realm. */

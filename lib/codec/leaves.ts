@@ -35,17 +35,7 @@ export function objectLeaf(value: object, purpose: Purpose): Raw | undefined {
   const bytes = encodeBinary(value, kind)
   return BINARY[kind] === Uint8Array && (purpose !== 'state' || isBuffer(value))
     ? new Raw(dataHead(FORM.bin8, bytes.length), bytes)
-    : new Raw(binaryHead(kind, bytes.length), bytes)
-}
-
-/** By size, for a short `Uint8Array`. Each job and each key of the store has one, and a new head takes more heap than its bytes. */
-const shortHeads: number[][] = []
-
-function binaryHead(kind: number, size: number): readonly number[] {
-  const isShort = BINARY[kind] === Uint8Array && size < 512
-  const head = (isShort && shortHeads[size]) || extensionHead(EXT.binary, 1 + size).concat(kind)
-  if (isShort) shortHeads[size] = head
-  return head
+    : new Raw(extensionHead(EXT.binary, 1 + bytes.length).concat(kind), bytes)
 }
 
 /** Decodes the data of an extension, by its type. */
