@@ -18,10 +18,14 @@ const request = ((globalThis as Record<symbol, unknown>)[Symbol.for('rxraft.requ
   id: 0,
 }) as { meter: Meter | undefined; name: string; id: number }
 
-/** Grows by about the memory of each decoded value, without its texts and bytes. */
 export const decoded = ((globalThis as Record<symbol, unknown>)[Symbol.for('rxraft.decoded')] ??= {
   memory: 0,
-}) as { memory: number }
+}) as {
+  /** Grows by about the memory of each decoded value, without its texts and bytes. */
+  memory: number
+  /** Returns whether the same bytes would now give more compact objects: see `wideObjects.ts`. */
+  learnShapes?: (value: unknown) => boolean
+}
 
 /**
  * Decodes bytes from another process, within the limits of `memoryOf`. Entries of a log have no limits. The meter is no
@@ -55,20 +59,24 @@ export function decode(
   detached?: Detached,
 ): unknown {
   const size = end - start
-  const heads = new Heads(bytes, start, end)
+  let heads = new Heads(bytes, start, end)
   const isWhole = skip(heads, 1, purpose, purpose === 'state' ? [] : undefined) && heads.at === end
   const { meter } = request
   if (meter !== undefined && (!isWhole || heads.hasIndexes || size > UNMEASURED_BYTES))
     meter.reserve(request.id, request.name, memoryOf(bytes, start, end, request.name))
-  if (isWhole) decoded.memory += heads.memory
-  if (isWhole && size <= SMALL_BYTES && !heads.hasBinary)
-    return unpackSmall(bytes, start, end, purpose)
-  const view = new Uint8Array(bytes.buffer, bytes.byteOffset + start, size)
-  if (isWhole) return unpack(view, 0, size, purpose)
-  const parts = new Heads(view, 0, size)
-  const value = new Reader(parts, purpose, detached).read()
-  decoded.memory += parts.memory
-  return value
+  for (let isFirst = true; ; isFirst = false) {
+    let value: unknown
+    if (isWhole && size <= SMALL_BYTES && !heads.hasBinary)
+      value = unpackSmall(bytes, start, end, purpose)
+    else {
+      const view = new Uint8Array(bytes.buffer, bytes.byteOffset + start, size)
+      if (!isWhole) heads = new Heads(view, 0, size)
+      value = isWhole ? unpack(view, 0, size, purpose) : new Reader(heads, purpose, detached).read()
+    }
+    if (isFirst && heads.hasWide && decoded.learnShapes?.(value)) continue
+    decoded.memory += heads.memory
+    return value
+  }
 }
 
 /** Skips `count` values, and returns whether msgpackr can unpack them whole. Only a state has `records`: their sizes. */

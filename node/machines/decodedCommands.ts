@@ -1,6 +1,7 @@
 import { rangeDecoder, type Codec } from '../../lib/codec.ts'
 import { decoded } from '../../lib/codec/decode.ts'
 import { waitingMemory } from '../../lib/codec/heap.ts'
+import { compactWideObjects } from '../../lib/codec/wideObjects.ts'
 import type { Index } from '../../lib/protocol/types.ts'
 
 /** A smaller command takes about as much memory as its commit, and is not counted. */
@@ -23,6 +24,7 @@ export class DecodedCommands<C> {
 
   constructor(codec: Codec<C>) {
     this.#decode = rangeDecoder(codec)
+    compactWideObjects()
   }
 
   /** Throws the error of the codec. */
