@@ -1,0 +1,54 @@
+import { mkdtempSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, describe, expect, it } from 'vitest'
+import { bundle } from '../../../../tools/rig/bundle.ts'
+import { startNode } from '../../../../tools/rig/child.ts'
+import { forTest } from '../../../support/forTest.ts'
+import { RELEASE } from '../../../support/releaseTier.ts'
+import { removeDirectory } from '../../../support/removeDirectory.ts'
+import { SHAPES } from './shapes.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'rxraft-size-'))
+afterAll(() => removeDirectory(folder))
+const program = await bundle(new URL('sizeProcess.ts', import.meta.url), folder)
+
+/** Each task has a process of its own, because V8 would reuse the shapes of the running state. */
+function tasksOf(names: readonly string[], scale: number) {
+  const directory = mkdtempSync(join(folder, 'data-'))
+  return async (task: 'fill' | 'start', ...flags: string[]): Promise<number[]> => {
+    const values = [program, directory, task, String(scale), ...names]
+    const child = forTest(startNode(['--expose-gc', '--single-threaded-gc', ...flags, ...values]))
+    await child.line(names.length - 1)
+    await child.exited
+    return child.lines().map(Number)
+  }
+}
+
+async function expectCompact(names: readonly string[], scale: number): Promise<void> {
+  const run = tasksOf(names, scale)
+  const [running, restored] = [await run('fill'), await run('start')]
+  names.forEach((name, i) => {
+    expect(restored[i], name).toBeGreaterThan(100_000)
+    expect(restored[i]! / running[i]!, name).toBeLessThan(1.25)
+  })
+}
+
+describe('a restart needs at most 1.25 times the running memory', { timeout: 300_000 }, () => {
+  it('of a sample', () => expectCompact(['wide rows in a table', 'jobs with once'], 0.2))
+  it.for(Object.keys(SHAPES))('of %s', RELEASE, (name) => expectCompact([name], 1))
+})
+
+/** What a process without a state needs. */
+const IDLE_MB = 20
+
+it.for(['wide rows in a table', 'nested rows in an array', 'jobs of addAll', 'schedules'])(
+  'the peak of a restore is little more than its result: %s',
+  { ...RELEASE, timeout: 300_000 },
+  async (name) => {
+    const run = tasksOf([name], 8)
+    const [running] = await run('fill')
+    const heap = Math.ceil(IDLE_MB + (1.1 * running!) / 2 ** 20)
+    expect(await run('start', `--max-old-space-size=${heap}`)).toHaveLength(1)
+  },
+)
