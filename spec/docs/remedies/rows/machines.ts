@@ -10,6 +10,7 @@ import {
 import { memory } from 'rxraft/storage/memory'
 import { Table } from 'rxraft/table'
 import { expect } from 'vitest'
+import { heapBytes } from '../../../../lib/support/memory.ts'
 import { pasted, release } from '../../../node/combine/releases.ts'
 import { copy, type Remedy } from '../remedy.ts'
 import { buggy, running, Servers, sum, type Options } from '../servers.ts'
@@ -349,6 +350,30 @@ export const machines: Remedy[] = [
       s.start('a', { machine: { initial: Table.from(rows), apply: withTable } })
       for (let key = 0; key < 20; key++) await s.apply('a', key)
       expect(s.notices('a', 'slow-commands')).toEqual([])
+    },
+  },
+  {
+    title: 'rows that shared a long text add nothing to a snapshot with its key',
+    advice: { 'notice shared-values': 'Keep each shared value once, and only its key in the rows' },
+    async follow() {
+      const terms = 'x'.repeat(heapBytes() / 1_000)
+      const shopWith = (row: object) => ({
+        initial: { terms: { first: terms }, orders: [] as object[] },
+        apply: (shop: { orders: object[] }, count: number) => [
+          {
+            ...shop,
+            orders: [...shop.orders, ...Array.from({ length: count }, () => ({ ...row }))],
+          },
+          null,
+        ],
+      })
+      const s = new Servers('a', () => ({ strict: false }))
+      s.start('a', { machine: shopWith({ terms }) })
+      for (let i = 0; i < 10; i++) await s.apply('a', 200)
+      await s.logs('a', 'shared-values')
+      s.start('a', { machine: shopWith({ terms: 'first' }) })
+      for (let i = 0; i < 10; i++) await s.apply('a', 200)
+      expect(s.notices('a', 'shared-values')).toEqual([])
     },
   },
   {
