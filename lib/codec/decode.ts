@@ -24,7 +24,7 @@ export const decoded = ((globalThis as Record<symbol, unknown>)[Symbol.for('rxra
   /** Grows by about the memory of each decoded value, without its texts and bytes. */
   memory: number
   /** Returns whether the same bytes would now give more compact objects: see `wideObjects.ts`. */
-  learnShapes?: (value: unknown) => boolean
+  learnShapes?: (value: unknown, bytes: number) => boolean
 }
 
 /**
@@ -73,7 +73,7 @@ export function decode(
       if (!isWhole) heads = new Heads(view, 0, size)
       value = isWhole ? unpack(view, 0, size, purpose) : new Reader(heads, purpose, detached).read()
     }
-    if (isFirst && heads.hasWide && decoded.learnShapes?.(value)) continue
+    if (isFirst && heads.hasWide && decoded.learnShapes?.(value, size)) continue
     decoded.memory += heads.memory
     return value
   }

@@ -12,6 +12,10 @@ const [MAX_SHAPES, MAX_FIELDS, MAX_CHARACTERS] = [128, 127, 4096]
 /** The search of one value ends after this many objects, because the rows of a list repeat their shapes. */
 const MAX_OBJECTS = 256
 
+/** A search costs a third of decoding, so only one value in this many bytes gets one. A prime meets each of a cycle of commands. */
+const SEARCH_BYTES = 4093
+let unsearchedBytes = 0
+
 /** By the joined names. A shape gets its model when it occurs again. */
 const models = new Map<string, object | undefined>()
 
@@ -20,7 +24,9 @@ export function compactWideObjects(): void {
   decoded.learnShapes ??= learnShapes
 }
 
-function learnShapes(root: unknown): boolean {
+function learnShapes(root: unknown, bytes: number): boolean {
+  if ((unsearchedBytes += bytes) < SEARCH_BYTES) return false
+  unsearchedBytes %= SEARCH_BYTES
   let left = MAX_OBJECTS
   let hasLearned = false
   const visit = (value: unknown): void => {

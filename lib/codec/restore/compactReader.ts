@@ -1,10 +1,13 @@
 import { HOLE, ListBuilder, type ContainerBuilder, type RecordShape } from '../builders.ts'
 import { FIRST_RECORD, FORM } from '../format.ts'
-import { Heads, KIND } from '../heads.ts'
+import { Heads, KIND, readUnsigned } from '../heads.ts'
 import { Reader } from '../reader.ts'
 import type { Detached } from '../tables.ts'
 import { exactShape, MAX_EXACT_FIELDS } from './exactShapes.ts'
 import type { SharedTexts } from './sharedTexts.ts'
+
+/** First bytes of MessagePack. */
+const [NULL, TRUE, UINT8, UINT32] = [0xc0, 0xc3, 0xcc, 0xce]
 
 /**
  * Reads a piece of a snapshot into values that are as small as those of the running state. It builds each in its final
@@ -13,6 +16,7 @@ import type { SharedTexts } from './sharedTexts.ts'
 export class CompactReader extends Reader {
   /** Each item takes a byte, so heads that announce more than this lie. */
   #itemsLeft: number
+  readonly #numbers: DataView
 
   constructor(
     bytes: Uint8Array,
@@ -22,11 +26,16 @@ export class CompactReader extends Reader {
     const view = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
     super(new Heads(view, 0, view.length), 'state', detached)
     this.#itemsLeft = view.length
+    this.#numbers = new DataView(view.buffer, view.byteOffset, view.length)
   }
 
   protected override leaf(start: number): unknown {
-    const { form } = this.heads
-    if (form < FIRST_RECORD) return form
+    // A call of msgpackr costs more than these common values.
+    const { bytes, form, size } = this.heads
+    if (form < FORM.map) return form
+    if (form === FORM.float64) return this.#numbers.getFloat64(start + 1)
+    if (form >= UINT8 && form <= UINT32) return readUnsigned(bytes, start + 1, size)
+    if (form >= NULL && form <= TRUE) return form === NULL ? null : form === TRUE
     const value = super.leaf(start)
     return typeof value === 'string' ? this.texts.share(value) : value
   }

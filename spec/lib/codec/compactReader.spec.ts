@@ -17,6 +17,10 @@ it.each<[string, () => unknown]>([
   ['no prototype', () => Object.assign(Object.create(null) as object, { a: 1 })],
   ['127 and 128 fields', () => [fields(127), fields(128), {}]],
   ['numbers', () => [[0.5, 1, -0, NaN, 2 ** 40, -1, 64], [1, 0.5, 'a'], [0.5, { a: 0.5 }], []]],
+  [
+    'integers',
+    () => [63, 64, 127, 128, 255, 256, 65_536, 2 ** 31, 2 ** 32 - 1, -33, null, false, true],
+  ],
   ['holes', () => [Object.assign(new Array(4), { 1: 0.5 }), new Array(20)]],
   ['texts', () => ['', 'a', 'é', 'ab', 'ab', 'ba', '\ud800', '😀'.repeat(99)]],
   ['binary values', () => [Buffer.of(1), Uint8Array.of(2), Float64Array.of(3)]],
