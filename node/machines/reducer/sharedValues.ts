@@ -110,7 +110,8 @@ class Watch {
   /** A state that is as large while it runs is a matter for the warnings about memory. */
   #isTooLarge(size: RestoredSize): boolean {
     const [bytes, limit] = [bytesOf(size), this.heap.limit()]
-    return bytes > WARNING_SHARE * limit && bytes > Math.min(limit, TOLERANCE * this.heap.used())
+    if (bytes <= WARNING_SHARE * limit) return false
+    return bytes > (bytes > limit ? 1 : TOLERANCE) * this.heap.used()
   }
 
   #confirm(estimate: number): void {

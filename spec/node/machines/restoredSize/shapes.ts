@@ -1,4 +1,5 @@
 // States of each shape, and how a program fills them. Each has about 5 MB at a scale of 1.
+import { firstValueFrom } from 'rxjs'
 import { combine, type Machine, type PartContext, type RaftNode } from 'rxraft'
 import { coordinate, coordination, enqueue, type JobOptions } from 'rxraft/coordination'
 import { Table } from 'rxraft/table'
@@ -187,7 +188,7 @@ export const SHAPES: Readonly<Record<string, Shape>> = {
     isInNode: true,
     writer: (node) =>
       each(async () => {
-        const request = { session: await node.promises.session(), sequence: 0 }
+        const request = { session: await firstValueFrom(node.session()), sequence: 0 }
         await new Promise((applied, failed) => node.submit(0, { applied, failed }, { request }))
       }),
   },
