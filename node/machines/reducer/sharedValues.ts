@@ -2,12 +2,14 @@
 // put off the next snapshot. So the server looks at samples of its state, and confirms a suspicion by a walk over all of it.
 import {
   catchError,
+  defer,
   EMPTY,
   finalize,
   Subscription,
+  takeUntil,
   tap,
-  defer,
   type MonoTypeOperatorFunction,
+  type Observable,
   type SchedulerLike,
 } from 'rxjs'
 import type { AppliedEvent, Event } from '../../../lib/protocol/events.ts'
@@ -29,6 +31,8 @@ const VISIT_MS = 0.001
 const [BUSY_REST, IDLE_REST] = [100, 2000]
 /** What even the sample of a tiny state costs. */
 const LEAST_MS = 0.1
+/** The rest after a walk without a result. */
+const RETRY_MS = 60_000
 
 /** Bytes of this thread's heap. */
 export interface Heap {
@@ -44,7 +48,12 @@ const OWN_HEAP: Heap = {
   used: () => process.memoryUsage().heapUsed,
 }
 
-type Settings = Reporting & { readonly scheduler: SchedulerLike }
+interface Settings extends Reporting {
+  readonly scheduler: SchedulerLike
+  /** The state has made room for another, so no walk may keep it alive. */
+  readonly dropped$: Observable<unknown>
+}
+
 type Source = Pick<Application<never, unknown>, 'view' | 'current'>
 
 /** Passes the events of `apply`, and warns if the copies in a snapshot come near the size of the heap. */
@@ -115,15 +124,18 @@ class Watch {
   }
 
   #confirm(estimate: number): void {
-    const { scheduler, notices } = this.settings
-    this.#walked = { bytes: 2 * estimate, until: Infinity }
+    const { scheduler, notices, dropped$ } = this.settings
+    this.#walked = { bytes: 1.1 * estimate, until: scheduler.now() + RETRY_MS }
     this.walk = inSlices(() => this.#steps(false), scheduler)
-      .pipe(catchError(() => EMPTY))
+      .pipe(
+        catchError(() => EMPTY),
+        takeUntil(dropped$),
+      )
       .subscribe((size) => {
-        if (this.#isTooLarge(size))
-          return notices.report('shared-values', warningOf(size, this.heap.limit()))
-        const until = scheduler.now() + IDLE_REST * VISIT_MS * size.visits
-        this.#walked = { bytes: 1.1 * estimate, until }
+        this.#walked.until = scheduler.now() + IDLE_REST * VISIT_MS * size.visits
+        if (!this.#isTooLarge(size)) return
+        this.#walked = { bytes: 2 * estimate, until: Infinity }
+        notices.report('shared-values', warningOf(size, this.heap.limit()))
       })
   }
 }

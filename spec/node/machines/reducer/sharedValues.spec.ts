@@ -1,7 +1,7 @@
 import { combine, type Machine } from 'rxraft'
 import { Table } from 'rxraft/table'
 import { VirtualClock } from 'rxraft/testing'
-import { Subject } from 'rxjs'
+import { NEVER, Subject } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import type { Event } from '../../../../lib/protocol/events.ts'
 import { restoredSizeOf } from '../../../../node/machines/reducer/restoredSize.ts'
@@ -20,7 +20,13 @@ function serverWith(state: unknown, used = 0.1 * HEAP, machine: object = PLAIN) 
   const heap = { limit: () => HEAP, used: () => used }
   const application = { view, current: machine } as never
   events
-    .pipe(warnOfSharedValues(application, { scheduler: clock, notices } as never, heap))
+    .pipe(
+      warnOfSharedValues(
+        application,
+        { scheduler: clock, notices, dropped$: NEVER } as never,
+        heap,
+      ),
+    )
     .subscribe()
   const apply = (next: unknown, took = 0) => {
     view.state = next
