@@ -27,6 +27,7 @@ const BYTES = { slot: 8, text: 16, object: 24, index: 80, binary: 160 }
 const LONG_TEXT = 64
 /** The copies of a smaller binary value take less than their objects. */
 const LARGE_BINARY = 256
+const LARGE_OBJECT = 4096
 /** A container with more parts is a collection, of which a sample looks at a few. */
 const MAX_WHOLE = 64
 const [SAMPLE, INNER_SAMPLE] = [16, 4]
@@ -35,6 +36,10 @@ const MAX_DEPTH = 128
 const VISITS_PER_STEP = 1024
 /** Passing over an entry of a map costs this share of a visit. */
 const SKIP_COST = 1 / 16
+
+interface Copy extends Pick<RestoredSize, 'restored' | 'repeated'> {
+  readonly size: number
+}
 
 /** Returns the size by which `statePieces.ts` ends a piece. */
 type Steps = Generator<void, number>
@@ -67,6 +72,8 @@ class Walk {
   #isInTable = false
   #isInCollection = false
   readonly #binaries = new Set<object>()
+  /** Large objects in tables. Their second copy tells what each further one costs, without another walk. */
+  readonly #copies = new Map<object, Copy | undefined>()
   /** A bit for each hash of a text. */
   readonly #texts: Uint8Array
 
@@ -89,9 +96,18 @@ class Walk {
     if (known !== undefined) return known
     if (ArrayBuffer.isView(value) || isInstance(value, ArrayBuffer))
       return this.#binary(value, weight)
+    const copy = this.#isInTable ? this.#copies.get(value) : undefined
+    if (copy !== undefined) return this.#again(value, copy)
     const isCut =
       this.#path.length > MAX_DEPTH || (this.isSample && this.visits > MAX_SAMPLED_VISITS)
     return isCut ? BYTES.slot : undefined
+  }
+
+  #again(value: object, { restored, repeated, size }: Copy): number {
+    this.restored += restored
+    this.repeated += repeated
+    this.#piece.set(value, size)
+    return size
   }
 
   #text(text: string, weight: number): number {
@@ -122,7 +138,7 @@ class Walk {
     const parts = partsOf(value)
     const isCollection = !this.#isInCollection && (parts.count > MAX_WHOLE || isTable(value))
     const width = this.#widthFor(parts.count)
-    const before = this.restored + this.repeated
+    const { restored, repeated } = this
     this.restored += weight * (BYTES.object + parts.count * parts.entryBytes)
     if (width < parts.count) this.visits += parts.skips * SKIP_COST
     const entries = width < parts.count ? sampleOf(parts, width) : parts.all()
@@ -134,7 +150,10 @@ class Walk {
       ? this.#rows(value, entries, weightAt)
       : this.#entries(entries, parts.hasKeys, weightAt, parts.count / width)
     this.#piece.set(value, size)
-    if (isCollection) this.#endCollection(this.restored + this.repeated - before)
+    const copy = { restored: this.restored - restored, repeated: this.repeated - repeated, size }
+    if (size >= LARGE_OBJECT && this.#isInTable && !this.isSample)
+      this.#copies.set(value, this.#copies.has(value) ? copy : undefined)
+    if (isCollection) this.#endCollection(copy.restored + copy.repeated)
     return size
   }
 

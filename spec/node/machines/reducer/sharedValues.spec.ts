@@ -122,6 +122,18 @@ describe('the warning comes before the copies pass the heap', () => {
   })
 })
 
+it('a walk counts the copies of a large object without looking at each', () => {
+  const steps = restoredSizeOf(
+    PLAIN,
+    tableOf(50, () => ({ prices })),
+    false,
+  )
+  let step = steps.next()
+  while (step.done !== true) step = steps.next()
+  expect(step.value.restored / (50 * 8 * prices.length)).toBeCloseTo(1, 1)
+  expect(step.value.visits).toBeLessThan(3 * prices.length)
+})
+
 it('a sample of a large table looks at a few values', () => {
   const state = tableOf(5_000, (i) => ({ id: i, lines: [{ n: i }] }))
   const step = restoredSizeOf(PLAIN, state, true).next()
