@@ -42,6 +42,7 @@ const CLIENT_VALUES = [
   ...ADAPTER_VALUES,
   ...['./lib/protocol/requests/sessions.ts', './lib/codec.ts'],
   ...['./lib/codec/decode.ts', './lib/codec/heap.ts', './lib/codec/memory.ts'],
+  './lib/codec/wideObjects.ts',
   ...['./lib/protocol/support/sequenceMap.ts', './lib/protocol/requests/sessionWindow.ts'],
   './lib/protocol/requests/floors.ts',
   ...['./lib/support/attempt.ts', './lib/support/linkDelay.ts', './lib/support/relayed.ts'],

@@ -85,7 +85,7 @@ class ExactListBuilder extends ListBuilder {
  * numbers. So this has an `add` of its own, and no `new Array`, which would learn what becomes of its arrays.
  */
 class FractionsBuilder extends ListBuilder {
-  override readonly value = Reflect.construct(Array, [this.left]) as unknown[]
+  override readonly value = Reflect.construct<[number], unknown[]>(Array, [this.left])
 
   override add(part: unknown): void {
     this.value[this.value.length - this.left] = part

@@ -16,10 +16,10 @@ function serverWith(state: unknown, used = 0.1 * HEAP, machine: object = PLAIN) 
   const view = { index: 0, state }
   const warnings: string[] = []
   const notices = { report: (_: string, message: string) => warnings.push(message) }
-  const events = new Subject<Event>()
+  const events$ = new Subject<Event>()
   const heap = { limit: () => HEAP, used: () => used }
   const application = { view, current: machine } as never
-  events
+  events$
     .pipe(
       warnOfSharedValues(
         application,
@@ -30,7 +30,7 @@ function serverWith(state: unknown, used = 0.1 * HEAP, machine: object = PLAIN) 
     .subscribe()
   const apply = (next: unknown, took = 0) => {
     view.state = next
-    events.next({ type: 'applied', at: clock.now(), index: ++view.index, batches: [], took })
+    events$.next({ type: 'applied', at: clock.now(), index: ++view.index, batches: [], took })
     return warnings
   }
   return { apply, clock }
