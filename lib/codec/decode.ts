@@ -73,7 +73,7 @@ export function decode(
       if (!isWhole) heads = new Heads(view, 0, size)
       value = isWhole ? unpack(view, 0, size, purpose) : new Reader(heads, purpose, detached).read()
     }
-    if (isFirst && heads.hasWide && decoded.learnShapes?.(value, size)) continue
+    if (isFirst && decoded.learnShapes?.(value, size)) continue
     decoded.memory += heads.memory
     return value
   }

@@ -4,9 +4,6 @@ export const MAX_DEPTH = 5_000
 /** msgpackr recurses, so it gets no deeper values whole. */
 export const WHOLE_DEPTH = 64
 
-/** An object with this many fields needs the help of `wideObjects.ts` to be compact. */
-export const WIDE_FIELDS = 20
-
 /** Holes of arrays in one value. Each takes three bytes, and a single item can have billions of holes before it. */
 export const MAX_HOLES = 1_000_000
 

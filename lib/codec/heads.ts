@@ -1,5 +1,5 @@
 // A head is the first bytes of a value, which tell its kind and size.
-import { EXT, FORM, MAP_IN_MESSAGE, WIDE_FIELDS } from './format.ts'
+import { EXT, FORM, MAP_IN_MESSAGE } from './format.ts'
 
 export const KIND = { scalar: 0, binary: 1, text: 2, extension: 3, list: 4, map: 5 } as const
 
@@ -42,8 +42,6 @@ export class Heads {
   hasBinary = false
   /** Whether any key so far may be a whole number. */
   hasIndexes = false
-  /** Whether any container so far may be an object of `WIDE_FIELDS` or more. */
-  hasWide = false
   /** A rough measure of the values so far, which costs no pass of its own. */
   memory = 0
 
@@ -68,7 +66,6 @@ export class Heads {
       if (isNumber) size = 4
       this.tag = size === 0 ? -1 : readUnsigned(this.bytes, this.at, isNumber ? 4 : 1)
     } else if (kind === KIND.binary) this.hasBinary = true
-    else if (kind === KIND.map && size >= WIDE_FIELDS) this.hasWide = true
     if (!(this.at + size <= this.end)) throw new RangeError('the bytes end within a value')
     if (form === FORM.unused) throw new TypeError(`unknown first byte ${form} of a value`)
     if (kind < KIND.list) this.at += size
@@ -77,10 +74,8 @@ export class Heads {
 
   /** Returns the size of the next value, which must be of this kind. */
   expect(kind: number): number {
-    if (this.next() !== kind) throw new TypeError(`unexpected first byte ${this.form} of a value`)
-    // It may be the names of a record, or the rows of a table.
-    if (this.size >= WIDE_FIELDS) this.hasWide = true
-    return this.size
+    if (this.next() === kind) return this.size
+    throw new TypeError(`unexpected first byte ${this.form} of a value`)
   }
 }
 

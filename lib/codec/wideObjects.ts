@@ -3,17 +3,18 @@
 import { isTable } from '../protocol/support/tableMark.ts'
 import { isPlainObject } from '../protocol/support/values.ts'
 import { decoded } from './decode.ts'
-import { WIDE_FIELDS } from './format.ts'
 import { partsOf } from './memory.ts'
+
+const WIDE_FIELDS = 20
 
 /** Objects that serve as maps have ever new keys, and clients can send any. These bound the models to a few megabytes. */
 const [MAX_SHAPES, MAX_FIELDS, MAX_CHARACTERS] = [128, 127, 4096]
 
-/** The search of one value ends after this many objects, because the rows of a list repeat their shapes. */
-const MAX_OBJECTS = 256
+/** The search of one value ends after this many parts, because the rows of a list repeat their shapes. */
+const MAX_PARTS = 256
 
 /** A search costs a third of decoding, so only one value in this many bytes gets one. A prime meets each of a cycle of commands. */
-const SEARCH_BYTES = 4093
+const SEARCH_BYTES = 8191
 let unsearchedBytes = 0
 
 /** By the joined names. A shape gets its model when it occurs again. */
@@ -27,14 +28,13 @@ export function compactWideObjects(): void {
 function learnShapes(root: unknown, bytes: number): boolean {
   if ((unsearchedBytes += bytes) < SEARCH_BYTES) return false
   unsearchedBytes %= SEARCH_BYTES
-  let left = MAX_OBJECTS
+  let left = MAX_PARTS
   let hasLearned = false
   const visit = (value: unknown): void => {
     if (typeof value !== 'object' || value === null) return
-    left--
     if (isPlainObject(value) && learnShape(Object.keys(value))) hasLearned = true
     for (const part of isTable(value) ? value : partsOf(value)) {
-      if (left <= 0) return
+      if (left-- <= 0) return
       visit(part)
     }
   }

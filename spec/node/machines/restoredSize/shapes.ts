@@ -96,7 +96,7 @@ const coordinated = (
 ): Shape => ({
   machine: combine(coordination),
   count,
-  writer: (node) => writer(coordinate(node as never)),
+  writer: (node) => writer(coordinate(node)),
 })
 
 const each = (call: (i: number) => Promise<unknown>) => (first: number) =>
@@ -141,17 +141,17 @@ export const SHAPES: Readonly<Record<string, Shape>> = {
   'a table with lists as keys': reducer(20_000, Table.empty<[string, number], number>(), (all, i) =>
     all.with([STATUS[i % 3]!, i], i),
   ),
-  'ids in three collections': reducer(
-    20_000,
-    { users: {} as Record<string, User>, order: [] as string[], active: new Set<string>() },
-    (state, i) => {
-      const row = user(i)
-      state.users[row.id] = row
-      state.order.push(row.id)
-      state.active.add(row.id)
-      return state
-    },
-  ),
+  'ids in three collections': reducer<{
+    users: Record<string, User>
+    order: string[]
+    active: Set<string>
+  }>(20_000, { users: {}, order: [], active: new Set() }, (state, i) => {
+    const row = user(i)
+    state.users[row.id] = row
+    state.order.push(row.id)
+    state.active.add(row.id)
+    return state
+  }),
   'jobs of add': coordinated(8000, (cluster) => {
     const queue = cluster.queue('mails to customers')
     return each((i) => queue.add({ order: i }))
