@@ -54,7 +54,6 @@ export function createMemory(
     limited &&
     new MemoryWatch(limited, {
       applied,
-      bytesAfter: (index) => bytesAfter(core().state.log, index),
       canRefuse: (it) => data.canRefuse(it),
     })
   const largest = ({ used }: MemoryUsage): string => {

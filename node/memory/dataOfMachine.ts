@@ -12,7 +12,7 @@ export class DataOfMachine {
   #declares = false
 
   constructor(
-    private readonly machine: object & Growing,
+    private readonly machine: Growing & { readonly initial?: unknown },
     private readonly driver: Pick<MachineDriver<never, unknown>, 'reducer'>,
   ) {}
 
@@ -35,7 +35,8 @@ export class DataOfMachine {
     const { growth } = this.machine
     if (growth === undefined) return 0
     try {
-      return growth.addedBy(this.driver.reducer!.view().state, command)
+      // A restore may have dropped the state. All data is new then, and the gate waits before it refuses.
+      return growth.addedBy(this.driver.reducer!.view().state ?? this.machine.initial, command)
     } catch {
       // A malformed command gets its error from the machine.
       return 0

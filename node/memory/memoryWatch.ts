@@ -16,14 +16,11 @@ export const fullLevel = (heap: number): number => Math.max(0.75, Math.min(0.9, 
 
 /** Bytes a millisecond: more than commands can add. */
 const MAX_GROWTH = 200_000
-/** The heap that a byte of the log can become, as in a small job. */
-const EXPANSION = 16
 
 /** What the watch asks its server. */
 export interface Watched {
   /** `undefined` while the server restores its state, when a collection could only harm. */
   applied(): Index | undefined
-  bytesAfter(index: Index): number
   /** Whether the gate could refuse the kind of data of which the state has these bytes. */
   canRefuse(bytes: number): boolean
 }
@@ -95,22 +92,16 @@ export class MemoryWatch {
     const usage = this.gauge.read()
     const applied = this.server.applied()
     if (applied === undefined) return this.#emit(usage, this.#latest.applied)
-    const likely = { ...usage, heap: usage.heap + this.#aliveIn(usage.young, applied) }
-    const share = this.#shareOf(likely)
+    // A slow collection keeps even dead young objects, and V8 gives up at once if those do not fit.
+    const young = applied === this.#alive.applied ? 0 : usage.young
+    const share = this.#shareOf({ ...usage, heap: usage.heap + young })
     // What is alive is no more than this, so a low figure needs no collection.
     if (share < HIGH * RELEASE) this.#high = BELOW
     if (share < this.#level * RELEASE) this.#full = BELOW
     const isOver = share >= this.#level || this.#full.isPassed
     const when = isOver ? 'eager' : share >= HIGH || this.#high.isPassed ? 'lazy' : undefined
     if (when !== undefined && now() >= this.#due[when]) this.#collect(when, applied)
-    return this.#emit(likely, isOver ? this.#latest.applied : applied)
-  }
-
-  /** Young objects are mostly garbage, but a small heap has no room for all of them. So entries may have left theirs there. */
-  #aliveIn(young: number, applied: Index): number {
-    const since = this.#alive.applied
-    const byEntries = this.#perEntry * Math.max(0, applied - since)
-    return Math.min(young, Math.max(byEntries, EXPANSION * this.server.bytesAfter(since)))
+    return this.#emit(usage, isOver ? this.#latest.applied : applied, young)
   }
 
   #collect(when: 'eager' | 'lazy', applied: Index): void {
@@ -133,7 +124,7 @@ export class MemoryWatch {
     this.#alive = { heap: usage.heap, applied }
     const share = this.#shareOf(usage)
     // A refusal that cannot help would only end a program that can run.
-    if (share >= HIGH && !this.#full.isPassed) {
+    if (!this.#full.isPassed) {
       const { heap } = this.gauge.limits
       const level = fullLevel(heap)
       this.#level = this.server.canRefuse((LAST - level) * heap) ? level : LAST
@@ -154,25 +145,25 @@ export class MemoryWatch {
     return Math.max(heap / limits.heap, container / limits.container)
   }
 
-  #emit(sizes: Sizes, applied: Index): Reading {
-    const reading = (this.#latest = this.#reading(sizes, applied))
+  #emit(sizes: Sizes, applied: Index, young = 0): Reading {
+    const reading = (this.#latest = this.#reading(sizes, applied, young))
     this.#readings$.next(reading)
     return reading
   }
 
-  #reading(sizes: Sizes, applied: Index): Reading {
+  #reading(sizes: Sizes, applied: Index, young = 0): Reading {
     const { limits } = this.gauge
     const isHeap = sizes.heap / limits.heap >= sizes.container / limits.container
     const kind = isHeap ? 'heap' : 'container'
     const roomIn = (of: keyof Sizes): number => Math.floor(this.#level * limits[of] - sizes[of])
     return {
       kind,
-      used: Math.round(sizes[kind]),
+      used: sizes[kind],
       limit: Math.round(this.#level * limits[kind]),
       size: limits[kind],
       isHigh: this.#high.isPassed || this.#full.isPassed,
       isFull: this.#full.isPassed,
-      room: Math.min(roomIn('heap'), roomIn('container')),
+      room: Math.min(roomIn('heap') - young, roomIn('container')),
       applied,
       perEntry: this.#perEntry,
     }

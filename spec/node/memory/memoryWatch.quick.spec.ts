@@ -36,7 +36,6 @@ function watching(at: (second: number) => Moment, canRefuse = true) {
   }
   const watch = new MemoryWatch(gauge, {
     applied: () => now().applied,
-    bytesAfter: (index) => 1000 * ((now().applied ?? 0) - index),
     canRefuse: () => canRefuse,
   })
   const readings: (Reading & { readonly second: number })[] = []
@@ -91,12 +90,12 @@ it('a server that has nothing to refuse is full only where 0.7 could not restart
   expect(readings.find((it) => it.isFull)!.second).toBeGreaterThan(20)
 })
 
-it('young objects count as far as entries can have made them', async () => {
+it('young objects take room once entries are applied', async () => {
   const { watch, pass } = watching((s) => ({ alive: 40, young: 16, applied: s < 1 ? 0 : 5000 }))
   await pass(0.9)
-  expect(watch.latest.used).toBe(40 * MIB)
+  expect(watch.latest.room).toBe(50 * MIB)
   await pass(1)
-  expect(watch.latest.used).toBe(56 * MIB)
+  expect(watch.latest.room).toBe(34 * MIB)
 })
 
 it('a measurement waits for a collection only if the garbage is in the way', async () => {
