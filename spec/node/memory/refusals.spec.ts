@@ -6,6 +6,7 @@ import { serveClients } from 'rxraft/client/server'
 import { coordinate, coordination } from 'rxraft/coordination'
 import { SHARES_HOST } from 'rxraft/internal'
 import { propose } from 'rxraft/operators'
+import { memory } from 'rxraft/storage/memory'
 import { network, type NetworkOptions } from 'rxraft/transport/memory'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { eventually } from '../../../tools/rig/eventually.ts'
@@ -133,7 +134,7 @@ it('the servers of `sameHost` share their container', async () => {
     transport: network().join('a'),
     log: false as const,
   }
-  const node = raft({ ...options, machine: counter, ...{ [SHARES_HOST]: true } })
+  const node = raft({ ...options, storage: memory(), machine: counter, ...{ [SHARES_HOST]: true } })
   const running = node.connect()
   onTestFinished(() => running.unsubscribe())
   await expect
