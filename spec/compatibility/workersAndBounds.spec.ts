@@ -1,7 +1,7 @@
 import { firstValueFrom, NEVER } from 'rxjs'
 import { latency } from 'rxraft/transport/memory'
-import { VirtualClock } from '../../extensions/testing/simulation/time/virtualClock.ts'
 import { expect, it, onTestFinished } from 'vitest'
+import { VirtualClock } from '../../extensions/testing/simulation/time/virtualClock.ts'
 import { ALL_BEHAVIOURS } from '../../lib/protocol/behaviours.ts'
 import * as NEW from '../extensions/admin/release.ts'
 import { loadRelease } from '../extensions/admin/support.ts'
