@@ -14,6 +14,6 @@ it.each([
   ['a malformed command', machine.initial, ['coordination', { type: 'add' }], false],
   ['a command for no part', machine.initial, 'add', false],
 ])('whether %s adds data', (...[, state, command, isAdding, whole = machine]) => {
-  const driver = { reducer: { view: () => ({ index: 0, state }) } }
+  const driver = { reducer: { view: () => ({ index: 0, state }), isDropped: () => false } }
   expect(new DataOfMachine(whole, driver as never).addedBy(command) > 0).toBe(isAdding)
 })

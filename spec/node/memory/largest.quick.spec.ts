@@ -14,7 +14,11 @@ function largestOf(
   state: unknown,
   { machine = {}, facts = noFacts(), log = NO_LOG, used = 0 } = {},
 ) {
-  const reducer = { view: () => ({ index: 1, state }), query: () => undefined }
+  const reducer = {
+    view: () => ({ index: 1, state }),
+    query: () => undefined,
+    isDropped: () => false,
+  }
   return describeLargest({ machine, log, driver: { facts: () => facts, reducer } }, used)
 }
 

@@ -6,6 +6,7 @@ import { combine, type Consistency, type Storage } from 'rxraft'
 import { coordination } from 'rxraft/coordination'
 import { memory } from 'rxraft/storage/memory'
 import { Table } from 'rxraft/table'
+import type { DiskRequest } from '../../../../lib/protocol/storage.ts'
 import { collectGarbage } from '../../../support/memory.ts'
 import { raft as releasedRaft } from '../../../../node/raft.ts'
 import { VirtualCluster } from '../../../support/virtualCluster.ts'
@@ -48,8 +49,7 @@ function gated(isOpen$: Observable<boolean>): Storage {
   const storage = memory()
   return (requests) => {
     const shared$ = requests.pipe(share())
-    const isGated = (it: { type: string; offset?: number }) =>
-      it.type === 'readChunk' && it.offset !== 0
+    const isGated = (it: DiskRequest) => it.type === 'readChunk' && it.offset !== 0
     const whenOpen = <T>(it: T) =>
       isOpen$.pipe(
         filter(Boolean),
@@ -86,7 +86,7 @@ async function scene(options: object = {}, wrap = (machine: object): object => m
   }
   await write(ROWS)
   await servers.settle(c.ready())
-  const snapshot = async (id: string) => servers.settle(servers.node(id).promises.snapshot())
+  const snapshot = async (id: string) => servers.settle(firstValueFrom(servers.node(id).snapshot()))
   const install = async () => {
     servers.partition([['a', 'b'], ['c']])
     await write(1)
@@ -225,7 +225,7 @@ describe('a follower without room for two states', () => {
     const { c, servers, install, finish } = await scene()
     await install()
     const leader = (await firstValueFrom(c.leader$))!.id
-    await servers.settle(servers.node(leader).promises.transfer('c'))
+    await servers.settle(firstValueFrom(servers.node(leader).transfer('c')))
     const result = c.apply(1)
     await finish()
     expect(await servers.settle(result)).toBe(ROWS + 3)
@@ -241,7 +241,7 @@ describe('a follower without room for two states', () => {
     expect([seen, await read]).toMatchObject([['end'], { code: 'stopped' }])
     const again = servers.restart('c')
     await finish()
-    expect(await servers.settle(again.read('size'))).toBe(ROWS + 2)
+    expect(await servers.settle(firstValueFrom(again.query('size')))).toBe(ROWS + 2)
   })
 
   it('fails with the error of its `restore`, and so do the reads that wait', async () => {
@@ -260,7 +260,7 @@ describe('a follower without room for two states', () => {
   it('frees its old state in a repair', async () => {
     const { c, servers, finish, aliveRows, size } = await scene()
     c.state$.subscribe()
-    const repair = c.promises.repair({ from: 'a' })
+    const repair = firstValueFrom(c.repair({ from: 'a' }))
     await servers.advance(2000, 100)
     expect(await aliveRows()).toBe(0)
     await finish()
