@@ -176,7 +176,6 @@ const whileOpenElsewhere = (error: unknown, failures: number): number | undefine
 
 /** Write zeros in small steps: appends pass between them. */
 const ZEROS_BYTES = 1 << 20
-let zeros: Buffer | undefined
 
 async function preallocate(
   caller: Caller,
@@ -184,8 +183,8 @@ async function preallocate(
   size: number,
   directFlag: number,
 ): Promise<void> {
+  const zeros = allocBlocks(Math.min(size, ZEROS_BYTES))
   const fd = await ask<number>(caller, 'open', path, O_WRONLY | O_CREAT | O_TRUNC | directFlag)
-  zeros ??= allocBlocks(ZEROS_BYTES)
   try {
     for (let at = 0; at < size;) {
       // Begin with a single block, the shortest write of the log. Disks with larger sectors refuse it with

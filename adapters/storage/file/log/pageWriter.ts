@@ -1,7 +1,10 @@
 import { alignDown, alignUp } from '../../../disk/alignedBuffer.ts'
 
-/** Initial size of the buffer: enough for the records of a moderate load. */
-const INITIAL_BYTES = 1 << 20
+/** Initial size of the buffer: enough for the records of a light load. */
+const INITIAL_BYTES = 64 << 10
+
+/** Up to this size, a new buffer has room to spare. */
+const ROOMY_BYTES = 1 << 20
 
 /** A larger buffer is replaced by a small one after a large record. */
 const MAX_KEPT_BYTES = 8 << 20
@@ -29,7 +32,7 @@ export class PageWriter {
     const isTooLarge = this.#bytes.length > MAX_KEPT_BYTES && needed <= MAX_KEPT_BYTES
     if (needed > this.#bytes.length || isTooLarge) {
       const old = this.#bytes.subarray(0, this.#kept)
-      this.#bytes = allocate(Math.max(needed, INITIAL_BYTES))
+      this.#bytes = allocate(Math.max(needed, Math.min(2 * needed, ROOMY_BYTES)))
       this.#bytes.set(old)
     }
     return this.#bytes.subarray(this.#kept, this.#kept + length)
