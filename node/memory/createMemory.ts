@@ -11,6 +11,7 @@ import { DataOfMachine } from './dataOfMachine.ts'
 import { gaugeOfProcess, SHARES_HOST, withContainer } from './gauge.ts'
 import { describeLargest } from './largest.ts'
 import { fullLevel, MemoryWatch } from './memoryWatch.ts'
+import { withSnapshotRoom } from './snapshotRoom.ts'
 import { reportRoom, withNotices } from './reportMemory.ts'
 
 interface Settings extends Reporting {
@@ -52,10 +53,13 @@ export function createMemory(
     gauge && maxMemory ? withContainer(gauge, maxMemory / fullLevel(gauge.limits.heap)) : gauge
   const watch =
     limited &&
-    new MemoryWatch(limited, {
-      applied,
-      canRefuse: (it) => data.canRefuse(it),
-    })
+    new MemoryWatch(
+      withSnapshotRoom(limited, machine, () => driver.reducer?.view().state),
+      {
+        applied,
+        canRefuse: (it) => data.canRefuse(it),
+      },
+    )
   const largest = ({ used }: MemoryUsage): string => {
     const { log } = core().state
     const entries = { count: log.lastIndex - log.base.index, bytes: bytesAfter(log, 0) }

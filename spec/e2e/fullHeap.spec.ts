@@ -12,6 +12,7 @@ const KINDS: readonly Kind[] = [
   'rows',
   'wide rows',
   'rows behind a stuck consumer',
+  'rows in arrays',
   'jobs of add',
   'jobs of addAll',
   'jobs of enqueue',

@@ -39,7 +39,17 @@ const app = defineMachine({
   queries: { size: (rows) => rows.size },
 })
 
-const machine = combine({ app, ...coordination })
+/** Its snapshot is one piece. */
+const list = defineMachine({
+  initial: [] as object[][],
+  commands: {
+    push: { grows: true, apply: (all, { added }: { added: object[] }) => [[...all, added], 0] },
+    shift: (all) => [all.slice(1), 0],
+  },
+  queries: { size: (all) => all.reduce((sum, { length }) => sum + length, 0) },
+})
+
+const machine = combine({ app, list, ...coordination })
 const node = await replica({
   ...(JSON.parse(process.argv[2]!) as Settings),
   machine,
@@ -48,7 +58,7 @@ const node = await replica({
   queryTimeout: 60_000,
   handleSignals: true,
 })
-const { app: rows } = partsOf(node, machine)
+const { app: rows, list: arrays } = partsOf(node, machine)
 const coordinator = coordinate(node, { timeout: 60_000 })
 const mails = coordinator.queue<number>('mails')
 
@@ -90,6 +100,11 @@ const DATA = {
   rows: inTable(narrow),
   'wide rows': inTable(wide),
   'rows behind a stuck consumer': inTable(narrow),
+  'rows in arrays': {
+    add: (from) => arrays.apply({ type: 'push', added: numbers(from).map(narrow) }),
+    count: () => arrays.read({ type: 'size' }),
+    remove: () => arrays.apply({ type: 'shift' }),
+  },
   'jobs of add': inQueue((from) => each(from, (n) => mails.add(n, { key: textOf(n) }))),
   'jobs of addAll': inQueue((from) =>
     mails.addAll(numbers(from).map((value) => ({ value, once: textOf(value) }))),
