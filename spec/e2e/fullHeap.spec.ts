@@ -6,7 +6,7 @@ import { newDirectory } from '../extensions/replica/support.ts'
 import { forTest } from '../support/forTest.ts'
 import { RELEASE, releaseUnless } from '../support/releaseTier.ts'
 import type { Kind } from './fullHeap/replica.ts'
-import { fill, replicas, type Running } from './fullHeap/replicas.ts'
+import { fill, replicas, whenReady, type Running } from './fullHeap/replicas.ts'
 
 const KINDS: readonly Kind[] = [
   'rows',
@@ -48,7 +48,7 @@ for (const heap of [64, 256]) {
         for (const it of [a, b]) await it.call('snapshot')
         await old.end()
         const c = start(2, 'new')
-        await c.call('ready')
+        await whenReady(c)
         expect(await c.call('count', kind)).toBe(count)
 
         for (let from = 0; from < count / 5;) from = await b.call('remove', kind, from, 4)
@@ -67,7 +67,7 @@ it(
     const { startAll } = await replicas([1024, 1024, 64])
     const [a, b, small] = (await startAll()) as [Running, Running, Running]
     const { refusal, next } = await fill(a, 'wide rows')
-    expect(refusal.message).toContain(`${await small.call('ready')} is full (its heap)`)
+    expect(refusal.message).toContain(`${await small.call('id')} is full (its heap)`)
     expect((await b.call('add', 'jobs of add', 0, 1)).refusal).toEqual(refusal)
     expect(small.output()).toMatch(/short of memory.*the largest is the table/)
     await a.call('remove', 'wide rows', 0, 20)

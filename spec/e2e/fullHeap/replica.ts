@@ -126,7 +126,8 @@ const refusalOf = (error: unknown) => {
 }
 
 const functions = {
-  ready: () => node.ready().then(() => node.id),
+  id: () => node.id,
+  isReady: () => firstValueFrom(node.isReady$),
   snapshot: () => node.promises.snapshot(),
   consume: () => void node.consume('stuck', () => new Promise(() => {}), { after: 0 }).subscribe(),
   /** Stops at a refusal, or after `steps`. Several steps are under way at once, as in a busy application. */

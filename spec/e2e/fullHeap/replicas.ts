@@ -3,12 +3,17 @@ import { onTestFailed, onTestFinished } from 'vitest'
 import { compile } from '../../../tools/rig/bundle.ts'
 import { Caller } from '../../../tools/rig/calls.ts'
 import { startNode, type Child } from '../../../tools/rig/child.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 import { freePorts } from '../../../tools/rig/ports.ts'
 import { Processes } from '../../../tools/rig/processes.ts'
 import { newDirectory } from '../../extensions/replica/support.ts'
 import type { Kind, Replica, Settings } from './replica.ts'
 
 export type Running = Child & Pick<Caller<Replica>, 'call'>
+
+/** A replay in a heap that is nearly full takes long. */
+export const whenReady = (replica: Running) =>
+  eventually(() => replica.call('isReady'), 'a ready replica', { within: 900_000 })
 
 /** Replicas in processes of their own, with heaps of these MiB. */
 export async function replicas(heaps: readonly number[]) {
@@ -27,7 +32,7 @@ export async function replicas(heaps: readonly number[]) {
   }
   async function startAll(): Promise<Running[]> {
     const all = heaps.map((_, i) => start(i))
-    await Promise.all(all.map((it) => it.call('ready')))
+    await Promise.all(all.map(whenReady))
     return all
   }
   return { start, startAll, processes }

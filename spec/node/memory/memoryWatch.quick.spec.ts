@@ -26,7 +26,7 @@ function watching(at: (second: number) => Moment, canRefuse = true) {
     read() {
       const { alive, garbage, young, buffers } = now()
       const heap = (alive + (second() === collectedAt ? 0 : garbage)) * MIB
-      return { heap, young: young * MIB, container: heap + buffers * MIB }
+      return { heap, young: young * MIB, buffers: buffers * MIB, container: heap + buffers * MIB }
     },
     async collect(when) {
       collections[when]++

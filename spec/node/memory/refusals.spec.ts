@@ -97,8 +97,8 @@ describe('while the application of a voter reports that it is full', () => {
   })
 
   it('a follower that cannot reach it hears it from the leader, and names it in its status', async () => {
-    const link = (from: string, to: string) => filter<never>(() => from === 'a' || to === 'a')
-    const { servers, report, apply } = await cluster(counter, {}, { link } as NetworkOptions)
+    const link: NetworkOptions['link'] = (from, to) => filter(() => from === 'a' || to === 'a')
+    const { servers, report, apply } = await cluster(counter, {}, { link })
     await report(true)
     await servers.advance(10_000, 500)
     await expect(apply('b', PUT)).rejects.toMatchObject(refusalOf('c'))
@@ -149,7 +149,7 @@ describe('a server whose heap fills', () => {
     pretendHeap(() => heap.own + each * heap.puts)
     const machine = combine({ counter, ...coordination }, { main: 'counter' })
     const node = raft({ id: 'a', machine, heartbeat: 5, electionTimeout: [10, 20], log: false })
-    node.select((state) => state.counter).subscribe((count) => (heap.puts = count))
+    node.select((state) => state.counter!).subscribe((count) => (heap.puts = count))
     const running = node.connect()
     onTestFinished(() => running.unsubscribe())
     await node.ready()
