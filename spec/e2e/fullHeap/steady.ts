@@ -11,7 +11,7 @@ const app = defineMachine({
   initial: Table.empty<number, object>(),
   commands: {
     insert: (rows, { added }: { added: object[] }) => [
-      added.reduce((all, row) => all.with(all.size, row), rows),
+      added.reduce<typeof rows>((all, row) => all.with(all.size, row), rows),
       undefined,
     ],
   },

@@ -2,7 +2,7 @@ import { NEVER, map, timer, type Observable } from 'rxjs'
 import { combine, type Machine } from 'rxraft'
 import { coordinate, coordination, type CoordinateOptions } from 'rxraft/coordination'
 import { seeded, type SizedOptions } from 'rxraft/testing'
-import { latency, type NetworkOptions } from 'rxraft/transport/memory'
+import { latency, type LinkOperator, type NetworkOptions } from 'rxraft/transport/memory'
 import { onTestFinished } from 'vitest'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
 
@@ -35,7 +35,8 @@ export function createWorld(options: Options = {}, settings: CoordinateOptions =
   const jitter = seeded(1)
   const members = [...'abc']
   const machine = combine(coordination)
-  const link: NetworkOptions['link'] = ms === undefined ? given : () => latency(ms, scheduler)
+  const link: NetworkOptions['link'] =
+    ms === undefined ? given : (): LinkOperator => latency(ms, scheduler)
   const servers = clusterFor(machine, { reportsCrashes: true, ...(link && { link }) })
   const { clock: scheduler, pass, settle } = servers
   if (epoch > 0) pass(epoch)
