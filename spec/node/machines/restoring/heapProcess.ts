@@ -66,7 +66,7 @@ const rowOf = (key: number): Row => ({
 async function write(from: number, to: number, step: number, row?: typeof rowOf) {
   for (let first = from; first < to; first += step) {
     const keys = Array.from({ length: Math.min(step, to - first) }, (_, i) => first + i)
-    await node.apply(keys.map((key) => (row ? [key, row(key)] : [key])) as Command)
+    await node.apply(keys.map((key) => (row ? [key, row(key)] : [key])))
   }
   return node.read(null)
 }
