@@ -1,5 +1,6 @@
 import { constants, PerformanceObserver } from 'node:perf_hooks'
-import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8'
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 
 /** In MB. */
 export type Memory = Readonly<
@@ -26,4 +27,15 @@ export function watchMemory(): () => Memory {
       buffers: arrayBuffers / 1e6,
     }
   }
+}
+
+/** The MB of heap and buffers that are in use. This shrinks the process, so call it last. */
+export function liveMemory(): number {
+  setFlagsFromString('--expose-gc')
+  const collectGarbage = runInNewContext('gc') as () => void
+  // Another thread frees the buffers of one collection, and the next one waits for it.
+  collectGarbage()
+  collectGarbage()
+  const { heapUsed, arrayBuffers } = process.memoryUsage()
+  return (heapUsed + arrayBuffers) / 1e6
 }

@@ -12,11 +12,19 @@ const PAUSE_MS = 2_000
 
 const TEXT = 'x'.repeat(64)
 
-/** Replaces each page that closes, until `signal` aborts. So a slow host gets fewer pages, and none pile up. */
-export async function runPages(url: string, pace: number, ledger: Ledger, signal: AbortSignal) {
+/** Replaces each page that closes, until `isDone`. So a slow host gets fewer pages, and none pile up. */
+export async function runPages(
+  ports: readonly number[],
+  pace: number,
+  ledger: Ledger,
+  isDone: (pages: number) => boolean,
+) {
   let pages = 0
   const visitors = Array.from({ length: OPEN_PAGES }, async () => {
-    while (!signal.aborted) await visit(url, WRITES_PER_PAGE * pages++, PAUSE_MS / pace, ledger)
+    while (!isDone(pages)) {
+      const url = `ws://127.0.0.1:${ports[pages % ports.length]}/clients`
+      await visit(url, WRITES_PER_PAGE * pages++, PAUSE_MS / pace, ledger)
+    }
   })
   await Promise.all(visitors)
 }

@@ -6,7 +6,7 @@ import { serveWebSockets } from 'rxraft/client/websocket'
 import { coordinate } from 'rxraft/coordination'
 import { replica } from 'rxraft/replica'
 import { machine } from './machine.ts'
-import { watchMemory } from './memory.ts'
+import { liveMemory, watchMemory } from './memory.ts'
 import { CLUSTER, FIRING_MS, SCHEDULES, type Effect } from './workload.ts'
 
 export interface Place {
@@ -56,6 +56,8 @@ const actions = {
     const counts = { sessions, entries: appliedIndex, snapshot: snapshotIndex, term, handles }
     return { ...memory(), ...counts, 'cpu s': (user + system) / 1e6 }
   },
+  liveMemory,
+  role: async () => (await firstValueFrom(node.role$)).role,
   rows: () => node.read({ type: 'all' }),
   heapSnapshot: () => writeHeapSnapshot(`${place.directory}.heapsnapshot`),
 }

@@ -13,6 +13,7 @@ import { jobs } from './jobs.ts'
 import { largeValues } from './largeValues.ts'
 import { longRun } from './longRun.ts'
 import { machine } from './machine.ts'
+import { memory } from './memory.ts'
 import { metrics } from './metrics.ts'
 import { pages } from './pages.ts'
 import { replicas } from './replicas.ts'
@@ -48,6 +49,7 @@ export const suites: readonly Suite[] = [
   machine,
   sqliteDrivers,
   dates,
+  memory,
   longRun,
   jobs,
   schedules,

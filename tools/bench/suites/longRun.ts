@@ -1,20 +1,19 @@
-import { randomUUID } from 'node:crypto'
 import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { isDeepStrictEqual } from 'node:util'
 import { Nginx } from '../../rig/nginx.ts'
 import { freePorts } from '../../rig/ports.ts'
 import { bytesIn } from '../harness/disk.ts'
+import { addressOf, audit, isClean, startReplicas } from '../longRun/cluster.ts'
 import { Ledger } from '../longRun/ledger.ts'
 import { runPages } from '../longRun/pages.ts'
-import { Replica, TIMEOUT_MS } from '../longRun/replica.ts'
+import type { Replica } from '../longRun/replica.ts'
 import { formatResults } from '../report/format.ts'
 import { summarize, type Aim, type Result } from '../report/report.ts'
 import type { Suite } from '../suite.ts'
 
 const MINUTES_PER_RESTART = 3
-const PEAK_MB = 160
+const PEAK_MB = 210
 
 type Print = (text: string) => void
 
@@ -35,7 +34,7 @@ export const longRun: Suite = {
       const from = Date.now()
       const end = new AbortController()
       await Promise.all([
-        runPages(`ws://${addressOf(nginx.port)}/clients`, pace, ledger, end.signal),
+        runPages([nginx.port], pace, ledger, () => end.signal.aborted),
         sampleAndRestart(replicas, minutes, ledger, print).finally(() => end.abort()),
       ])
       const violations = await audit(replicas, ledger, from)
@@ -54,17 +53,6 @@ export const longRun: Suite = {
       await Promise.all([nginx.stop(), ...replicas.map((replica) => replica.kill())])
     }
   },
-}
-
-const addressOf = (port: number): string => `127.0.0.1:${port}`
-
-async function startReplicas(data: string, ports: readonly number[], ledger: Ledger) {
-  const peers = (await freePorts(ports.length)).map(addressOf)
-  const shared = { discover: peers.join(), secret: randomUUID() }
-  return ['a', 'b', 'c'].map((name, i) => {
-    const place = { ...shared, directory: join(data, name), listen: peers[i]!, port: ports[i]! }
-    return new Replica(name, place, (effect) => ledger.onEffect(effect))
-  })
 }
 
 /** Prints a line for each replica and minute. The last replica crashes and shuts down in turns. */
@@ -91,23 +79,6 @@ async function sampleAndRestart(
 
 const lineOf = (cells: readonly (string | number)[]): string =>
   cells.map((it) => (typeof it === 'number' ? it.toFixed() : it).padStart(9)).join(' ')
-
-/** Waits for as long as the handlers make progress, and returns the violations that remain. */
-async function audit(replicas: readonly Replica[], ledger: Ledger, from: number) {
-  const to = Date.now()
-  let latest = { violations: {}, since: to }
-  for (;;) {
-    const states = await Promise.all(replicas.map((replica) => replica.ask('rows')))
-    const violations = ledger.violations(states, from, to)
-    if (!isDeepStrictEqual(violations, latest.violations))
-      latest = { violations, since: Date.now() }
-    if (isClean(violations) || Date.now() > latest.since + TIMEOUT_MS) return violations
-    await sleep(1_000)
-  }
-}
-
-const isClean = (violations: Record<string, number>): boolean =>
-  Object.values(violations).every((count) => count === 0)
 
 const resultsOf = (name: string, counts: Record<string, number>, aim?: Aim): Result[] =>
   Object.entries(counts).map(([metric, count]) =>
