@@ -53,7 +53,10 @@ COPY --from=build /app/node_modules /app/node_modules
 RUN mkdir -p /var/lib/rxraft && chown 1000:1000 /var/lib/rxraft
 # [::] takes IPv4 and IPv6, or IPv4 alone on a host without IPv6.
 # Variables win over a configuration file: set one to "" if your file has that option.
+# NODE_OPTIONS and MALLOC_ARENA_MAX trade processor time for memory: see docs/operate/performance.md#flags-that-save-memory.
 ENV NODE_ENV=production \
+    NODE_OPTIONS=--max-semi-space-size=4 \
+    MALLOC_ARENA_MAX=1 \
     PATH=/app/node_modules/.bin:$PATH \
     RXRAFT_DATA=/var/lib/rxraft/data \
     RXRAFT_LISTEN=[::]:7001 \

@@ -75,7 +75,7 @@ export async function buildImage(
       })
     } else if (verb === 'ENV') {
       const pairs = words.map((word) =>
-        within(word).replace('$PATH', image.env['PATH']!).split('='),
+        within(word).replace('$PATH', image.env['PATH']!).split(/=(.*)/, 2),
       )
       image = { ...image, env: { ...image.env, ...(Object.fromEntries(pairs) as object) } }
     } else if (verb === 'CMD') image = { ...image, command: JSON.parse(rest) as string[] }
