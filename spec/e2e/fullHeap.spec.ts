@@ -24,40 +24,44 @@ const TIMEOUT = 1_800_000
 const whenAccepted = (replica: Running, kind: Kind, from: number) =>
   eventually(async () => (await replica.call('add', kind, from, 1)).added > 0, 'room again')
 
-for (const heap of [64, 256]) {
-  for (const kind of KINDS) {
-    it(
-      `three heaps of ${heap} MiB refuse more ${kind}, restart, replace a disk, and go on after deletes`,
-      { ...releaseUnless(heap === 64 && kind === 'wide rows'), timeout: TIMEOUT },
-      async () => {
-        const { start, startAll, processes } = await replicas([heap, heap, heap])
-        const first = await startAll()
-        if (kind.includes('consumer')) for (const it of first) await it.call('consume')
-        const { added, next, refusal } = await fill(first[1]!, kind)
-        // Schedules have a lower limit, which leaves room for their jobs.
-        const code = kind === 'schedules' ? 'config' : 'no-space'
-        expect(refusal).toMatchObject({ code, outcome: 'none' })
-        expect(first.map((it) => it.isRunning)).toEqual([true, true, true])
+/** The smallest heap fills soonest, so it is the sample for CI. */
+const CELLS = [
+  [40, 'jobs of addAll'] as const,
+  ...[64, 256].flatMap((heap) => KINDS.map((kind) => [heap, kind] as const)),
+]
 
-        await Promise.all(first.map((it, i) => it.end(i === 0 ? 'SIGTERM' : 'SIGKILL')))
-        const [a, b, old] = (await startAll()) as [Running, Running, Running]
-        const count = await a.call('count', kind)
-        expect(count).toBeGreaterThanOrEqual(added)
+for (const [heap, kind] of CELLS) {
+  it(
+    `three heaps of ${heap} MiB refuse more ${kind}, restart, replace a disk, and go on after deletes`,
+    { ...releaseUnless(heap === 40), timeout: TIMEOUT },
+    async () => {
+      const { start, startAll, processes } = await replicas([heap, heap, heap])
+      const first = await startAll()
+      if (kind.includes('consumer')) for (const it of first) await it.call('consume')
+      const { added, next, refusal } = await fill(first[1]!, kind)
+      // Schedules have a lower limit, which leaves room for their jobs.
+      const code = kind === 'schedules' ? 'config' : 'no-space'
+      expect(refusal).toMatchObject({ code, outcome: 'none' })
+      expect(first.map((it) => it.isRunning)).toEqual([true, true, true])
 
-        // The new disk then gets the state as a snapshot.
-        for (const it of [a, b]) await it.call('snapshot')
-        await old.end()
-        const c = start(2, 'new')
-        await whenReady(c)
-        expect(await c.call('count', kind)).toBe(count)
+      await Promise.all(first.map((it, i) => it.end(i === 0 ? 'SIGTERM' : 'SIGKILL')))
+      const [a, b, old] = (await startAll()) as [Running, Running, Running]
+      const count = await a.call('count', kind)
+      expect(count).toBeGreaterThanOrEqual(added)
 
-        for (let from = 0; from < count / 5;) from = await b.call('remove', kind, from, 4)
-        for (const [i, it] of [a, b, c].entries()) await whenAccepted(it, kind, next + 1000 * i)
-        expect([a, b, c].map((it) => it.isRunning)).toEqual([true, true, true])
-        expect(processes.report()).not.toMatch(/FATAL|ExperimentalWarning/)
-      },
-    )
-  }
+      // The new disk then gets the state as a snapshot.
+      for (const it of [a, b]) await it.call('snapshot')
+      await old.end()
+      const c = start(2, 'new')
+      await whenReady(c)
+      expect(await c.call('count', kind)).toBe(count)
+
+      for (let from = 0; from < count / 5;) from = await b.call('remove', kind, from, 4)
+      for (const [i, it] of [a, b, c].entries()) await whenAccepted(it, kind, next + 1000 * i)
+      expect([a, b, c].map((it) => it.isRunning)).toEqual([true, true, true])
+      expect(processes.report()).not.toMatch(/FATAL|ExperimentalWarning/)
+    },
+  )
 }
 
 it(
