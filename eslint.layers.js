@@ -235,6 +235,11 @@ export const layers = [
   ...['extensions/coordination/', 'extensions/replica/'].map((path) =>
     imports([path], ['*', `./${path}*`], { refuse: FILES }),
   ),
+  // A handle is a second boundary of a node, so it shares the parts of the first.
+  imports(
+    ['extensions/thread/'],
+    [...ADAPTERS, ...BASE, 'rxraft*', './extensions/replica/*', './extensions/thread/*'],
+  ),
   imports(['examples/'], ['*', './examples/*'], { refuse: ['rxraft/internal'] }),
   imports(
     ['extensions/opentelemetry/'],

@@ -12,6 +12,7 @@ import {
   type OperatorFunction,
 } from 'rxjs'
 import { guarded } from '../lib/boundary/operatorRows.ts'
+import { threadOf } from '../lib/boundary/thread.ts'
 import type { RaftNode, RoleStatus } from '../lib/types/node.ts'
 import type { Term } from '../lib/protocol/types.ts'
 
@@ -58,7 +59,8 @@ export function whileLeader<T>(
 }
 
 /** Emits once the present log is applied. A leader's log has every committed entry (§5.4.1). */
-const logApplied = ({ status$, tools }: Node): Observable<unknown> =>
+export const logApplied = ({ status$, tools }: Node): Observable<unknown> =>
+  threadOf({ tools })?.stream('logApplied') ??
   status$.pipe(
     take(1),
     switchMap(({ appliedIndex, lastIndex }) =>
@@ -68,6 +70,7 @@ const logApplied = ({ status$, tools }: Node): Observable<unknown> =>
           tools.steps$.pipe(filter(({ state }) => state.appliedIndex >= lastIndex)),
     ),
     take(1),
+    map(() => true),
   )
 
 function duringTerms<T>(work: Work<T>): OperatorFunction<RoleStatus, T> {

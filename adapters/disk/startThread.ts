@@ -1,6 +1,6 @@
 // Every thread of the adapters starts here, so that none ends the process or changes its output.
 import type { Readable, Writable } from 'node:stream'
-import type { Worker, WorkerOptions } from 'node:worker_threads'
+import type { ResourceLimits, Worker, WorkerOptions } from 'node:worker_threads'
 import { callHere } from './calls.ts'
 
 const MIB = 2 ** 20
@@ -42,13 +42,18 @@ export const startHelper = (program: string, options: WorkerOptions): Worker =>
   })
 
 /** Starts a thread for a module of the application, with its flags, its variables and its output. */
-export function startForApplication(program: string, workerData: unknown): Worker {
+export function startForApplication(
+  program: string,
+  workerData: unknown,
+  limits?: ResourceLimits,
+): Worker {
   const worker = start(program, {
     workerData,
     argv: process.argv.slice(2),
-    ...(freeAddresses() < Infinity && {
-      resourceLimits: { codeRangeSizeMb: CODE_MIB.application },
-    }),
+    resourceLimits: {
+      ...(freeAddresses() < Infinity && { codeRangeSizeMb: CODE_MIB.application }),
+      ...limits,
+    },
   })
   // With the options `stdout` and `stderr`, reading would keep the process alive.
   forward(worker.stdout, process.stdout)

@@ -75,6 +75,12 @@ function sourceOf(
   { node, machine }: Server,
   given: string | undefined,
 ): Pick<Server['node'], 'consume'> {
+  if (machine === undefined)
+    throw new ConfigError(
+      'machine',
+      machine,
+      'given beside `thread`, so that a consumer finds its part',
+    )
   const combined = combinedOf(machine)
   if (combined === undefined) {
     if (given === undefined) return node

@@ -14,4 +14,5 @@ export type {
   RaftModuleOptions,
   RaftOptionsFactory,
   RaftTestOptions,
+  RaftThreadOptions,
 } from './options.ts'

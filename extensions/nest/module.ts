@@ -10,14 +10,21 @@ import { HttpAdapterHost, LazyModuleLoader, ModulesContainer } from '@nestjs/cor
 import { ConfigError } from 'rxraft'
 import { RAFT_COORDINATOR, RAFT_NODE } from './inject.ts'
 import { Lifecycle } from './lifecycle.ts'
-import type { RaftModuleAsyncOptions, RaftModuleOptions, RaftTestOptions } from './options.ts'
+import type {
+  RaftModuleAsyncOptions,
+  RaftModuleOptions,
+  RaftTestOptions,
+  RaftThreadOptions,
+} from './options.ts'
 import { startServer, type Server } from './server.ts'
 
 const OPTIONS = 'rxraft:options'
 const TEST_OPTIONS = 'rxraft:test-options'
 const SERVER = 'rxraft:server'
 
-const { ConfigurableModuleClass } = new ConfigurableModuleBuilder<RaftModuleOptions>({
+const { ConfigurableModuleClass } = new ConfigurableModuleBuilder<
+  RaftModuleOptions | RaftThreadOptions
+>({
   optionsInjectionToken: OPTIONS,
   // Otherwise Nest 10 would take two imports for one.
   alwaysTransient: true,
@@ -27,7 +34,7 @@ const { ConfigurableModuleClass } = new ConfigurableModuleBuilder<RaftModuleOpti
 
 function start(
   modules: ModulesContainer,
-  root: RaftModuleOptions | undefined,
+  root: RaftModuleOptions | RaftThreadOptions | undefined,
   test: RaftTestOptions | undefined,
 ): Promise<Server> {
   const roots = [...modules.values()].filter(({ providers }) => providers.has(OPTIONS)).length
@@ -109,7 +116,7 @@ class RaftHooksModule {}
 @Module({ imports: [RaftHooksModule] })
 export class RaftModule {
   /** Import it once, in the root module. */
-  static forRoot(options: RaftModuleOptions): DynamicModule {
+  static forRoot(options: RaftModuleOptions | RaftThreadOptions): DynamicModule {
     return RaftModule.forRootAsync({ useFactory: () => options })
   }
 

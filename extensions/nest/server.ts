@@ -11,12 +11,18 @@ import {
   type ReplicaNode,
   type ReplicaOptions,
 } from 'rxraft/replica'
-import { checkOptions, type RaftModuleOptions, type RaftTestOptions } from './options.ts'
+import {
+  checkOptions,
+  type RaftModuleOptions,
+  type RaftTestOptions,
+  type RaftThreadOptions,
+} from './options.ts'
 
 /** What the module runs in one application. */
 export interface Server {
   readonly node: ReplicaNode<unknown, unknown, unknown, unknown>
-  readonly machine: object
+  /** A module with `thread` may not know it. */
+  readonly machine: object | undefined
   readonly coordinator: Coordinator
   readonly admin: { readonly path: string; readonly handler: Admin } | undefined
   /** Begins `node.leave()`. Resolves when the work has ended, with a stream that emits when the time is up. */
@@ -38,10 +44,14 @@ const isDurable = (machine: object | undefined): boolean =>
 
 /** Does not wait for a cluster, because the health checks must answer while it forms. */
 export async function startServer(
-  root: RaftModuleOptions | undefined,
+  root: RaftModuleOptions | RaftThreadOptions | undefined,
   test: RaftTestOptions | undefined,
 ): Promise<Server> {
-  const options = { ...root, ...test }
+  const isInThread = root !== undefined && 'thread' in root
+  const options = {
+    ...(isInThread && test ? withoutThread(root, test) : root),
+    ...test,
+  } as RaftTestOptions
   checkOptions(options)
   if (test !== undefined && test.machine === undefined && isDurable(root?.machine))
     throw new ConfigError(
@@ -50,9 +60,9 @@ export async function startServer(
       "one with a new database, so that the test leaves the application's alone",
     )
   const { admin: served, coordinate: coordinating, leave, ...rest } = options
-  const { machine = combine(coordination), log = nestLog() } = rest
-  const given = { ...rest, machine, log } as AnyOptions
-  const node = await (test === undefined ? replica(given) : replicaInMemory(given))
+  const { node, machine } = await (isInThread && !test
+    ? startInThread(rest as RaftThreadOptions)
+    : startHere(rest, test !== undefined))
   try {
     const beginLeave = leaveInSteps(node, leave)
     // Every replica whose machine has coordination must serve it, also without a handler.
@@ -64,6 +74,32 @@ export async function startServer(
     await node.stop()
     throw error
   }
+}
+
+async function startHere(options: RaftTestOptions, isTest: boolean) {
+  const { machine = combine(coordination), log = nestLog() } = options
+  const given = { ...options, machine, log } as AnyOptions
+  return { machine, node: await (isTest ? replicaInMemory(given) : replica(given)) }
+}
+
+async function startInThread({ thread, machine, ...options }: RaftThreadOptions) {
+  const { startThread } = await import('rxraft/thread')
+  return {
+    machine,
+    node: (await startThread(thread, options)) as unknown as Server['node'],
+  }
+}
+
+/** A test runs its node in memory, and loads no module. */
+function withoutThread(root: RaftThreadOptions, test: RaftTestOptions): RaftTestOptions {
+  const { machine, admin, coordinate, leave, codec } = root
+  if ((test.machine ?? machine) === undefined)
+    throw new ConfigError(
+      'the machine of RaftModule.forTest',
+      undefined,
+      'given, because a test starts no thread',
+    )
+  return { machine, admin, coordinate, leave, ...(codec && { codec }) }
 }
 
 function nestLog(): ReturnType<typeof defaultLog> {

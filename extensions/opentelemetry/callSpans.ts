@@ -20,7 +20,8 @@ export class CallSpans {
     private readonly tracer: Tracer,
     private readonly server: string,
     private readonly clock: Pick<SchedulerLike, 'now'>,
-    private readonly steps$: Observable<Step>,
+    /** A node in a thread shows no steps, so its spans have no phases. */
+    private readonly steps$: Observable<Step> | undefined,
   ) {}
 
   /** Returns `undefined` if the SDK does not record this span. */
@@ -38,7 +39,7 @@ export class CallSpans {
       if (!this.#open.delete(phases)) return
       if (this.#open.size === 0) this.#steps?.unsubscribe()
       const timeOf = (at: number): number => startTime + Math.max(0, Math.min(at, end) - start)
-      for (const [phase, from, to] of phases.list(end)) {
+      for (const [phase, from, to] of this.steps$ ? phases.list(end) : []) {
         if (from === undefined) continue
         const attributes = to === undefined ? { 'rxraft.unfinished': true } : {}
         this.tracer
@@ -60,7 +61,7 @@ export class CallSpans {
 
   #follow(phases: Phases): void {
     if (this.#open.add(phases).size > 1) return
-    this.#steps = this.steps$.subscribe({
+    this.#steps = this.steps$?.subscribe({
       next: (step) => this.#open.forEach((open) => open.onStep(step)),
       // The calls fail with the node.
       error: () => undefined,

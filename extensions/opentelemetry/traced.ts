@@ -1,6 +1,7 @@
 import { context, trace } from '@opentelemetry/api'
 import { defer, tap } from 'rxjs'
 import { ConfigError, type ApplyOptions, type QueryOptions, type RaftNode } from 'rxraft'
+import { threadOf } from 'rxraft/internal'
 import { CallSpans, type Call } from './callSpans.ts'
 import { CommandPhases, ReadPhases } from './phases.ts'
 import { tracerFor, type TracingOptions } from './spans.ts'
@@ -24,7 +25,12 @@ export function traced<N extends TraceableNode>(node: N, options: TracingOptions
   if (node?.tools?.steps$ === undefined)
     throw new ConfigError('the node of traced', node, 'that of raft(), or of await replica()')
   const tracer = tracerFor('traced', options)
-  const spans = new CallSpans(tracer, node.id, node.scheduler, node.tools.steps$)
+  const spans = new CallSpans(
+    tracer,
+    node.id,
+    node.scheduler,
+    threadOf(node) ? undefined : node.tools.steps$,
+  )
   return { ...node, ...tracedCalls(node as N & Calls, spans) }
 }
 

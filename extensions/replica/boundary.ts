@@ -9,7 +9,7 @@ type OwnMembers = ReplicaCalls & Pick<AnyReplica, 'ready' | 'trace$' | 'removed$
 const HOT: BoundaryRow = { kind: 'stream', instead: false }
 
 /** One row for each member that a replica adds to its node, or replaces. */
-const REPLICA_ROWS: BoundaryRows<OwnMembers> = {
+export const REPLICA_ROWS: BoundaryRows<OwnMembers> = {
   ready: { kind: 'promise', hasOptions: true },
   resize: { kind: 'promise', takes: 1 },
   leave: { kind: 'promise', hasOptions: true, refuses: 'never', waitsForHandlers: true },

@@ -20,7 +20,7 @@ import {
 import { ConfigError, Stopped, Timeout } from 'rxraft'
 import { checkCount, MAX_VOTERS } from './checks.ts'
 import { leave, type LeaveContext } from './leave.ts'
-import { checkLeaveTimeout, ON_PAUSE, type OnPause } from './leaveInSteps.ts'
+import { checkLeaveTimeout, LEAVE_TIMEOUT_MS, ON_PAUSE, type OnPause } from './leaveInSteps.ts'
 import type { ReplicaNode } from './node.ts'
 import { isReady } from './rules/lifecycle.ts'
 import type { ReplicaState } from './rules/state.ts'
@@ -50,7 +50,7 @@ export function createCalls(
       await (resized = resized.then(next, next))
     },
     leave: async (options = {}) => {
-      const { timeout = TIMEOUT_MS, waitForSuccessor = false, snapshot = false } = options
+      const { timeout = LEAVE_TIMEOUT_MS, waitForSuccessor = false, snapshot = false } = options
       checkLeaveTimeout('timeout', timeout)
       const onPause = (options as { readonly [ON_PAUSE]?: OnPause })[ON_PAUSE]
       const isFirst = timeUp$ === undefined

@@ -9,6 +9,8 @@ export type OnPause = (timeUp$: Observable<unknown>) => void
 /** With this key among its options, `leave()` pauses after the work, until another call of it. */
 export const ON_PAUSE = /* @__PURE__ */ Symbol.for('rxraft.onPause')
 
+export const LEAVE_TIMEOUT_MS = 20_000
+
 export const checkLeaveTimeout = (option: string, timeout: number | undefined): void =>
   timeout === undefined ? undefined : checkCount(option, timeout, 2 ** 31 - 1)
 

@@ -129,6 +129,9 @@ export interface TypedPromises<C extends Call> extends Omit<NodePromises<never, 
   ): Promise<ProposalResult<ResultFor<C, G>>>
 }
 
+/** The members that the handle of `rxraft/thread` lacks: they need the state or the steps themselves. */
+export type ThreadOnly = 'select' | 'state$' | 'trace$' | 'connect'
+
 type NodeWith<T extends MachineTypes> = TypedNode<T['state'], T['commands'], T['queries']>
 
 /** What `raft()` returns: `T` has the types of a defined machine, and the other parameters those of a plain one. */

@@ -7,7 +7,7 @@ interface LongCall {
   isAwaited: boolean
 }
 
-const STORING_MS = 60_000
+export const STORING_MS = 60_000
 
 /** The running calls of `backup`, `verify` and `repair`. They can take long, so a stop gives them the time of its work. */
 export class LongCalls {

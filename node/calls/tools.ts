@@ -76,7 +76,7 @@ export const createTools = (
   viewEnd$: work.viewEnd$,
 })
 
-const noClients = (): ClientCounts => ({
+export const noClients = (): ClientCounts => ({
   connected: 0,
   liveQueries: 0,
   refused: {

@@ -46,12 +46,14 @@ const VIEW_MS = 1_000
 /** The handler of a former subscription or term holds up its consumer for this long at most. */
 const ABANDONED_MS = 30_000
 
+/** What a task has returned. Workers and locks return an Observable. */
+export type TaskKind = 'observable' | 'promise' | 'server'
+
 /** A task of a stop that has not ended. */
 interface BegunTask {
   readonly task: StopTask
   readonly controller: AbortController
-  /** What it has returned. Workers and locks return an Observable. */
-  kind: 'observable' | 'promise' | 'server'
+  kind: TaskKind
 }
 
 /** Lets a stop wait for the commits that consumers and projections have in hand. */
@@ -308,7 +310,12 @@ export class Work implements Handlers {
   }
 }
 
-function endOf(result: unknown, begun: BegunTask, scheduler: SchedulerLike): Observable<unknown> {
+/** Completes when a task has ended, and notes its kind. */
+export function endOf(
+  result: unknown,
+  begun: { kind: TaskKind },
+  scheduler: SchedulerLike,
+): Observable<unknown> {
   if (isObservable(result)) return result
   begun.kind = has(result, 'then') ? 'promise' : 'server'
   if (begun.kind === 'promise') return from(result as PromiseLike<unknown>)

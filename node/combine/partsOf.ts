@@ -6,9 +6,10 @@ import { ownerOf as nodeOwner } from '../calls/withBoundary.ts'
 import { ConfigError } from '../../lib/protocol/errors.ts'
 import { isDurable } from '../../lib/options/checks.ts'
 import { readOf } from '../../lib/support/answerOf.ts'
+import { ownerTest } from '../../lib/support/hiddenParts.ts'
 import type { AwaitableCalls } from '../../lib/types/awaitable.ts'
 import type { DeclaredIn, IfTyped, TypesOf } from '../../lib/types/calls.ts'
-import type { TypedCalls } from '../../lib/types/typedNode.ts'
+import type { ThreadOnly, TypedCalls } from '../../lib/types/typedNode.ts'
 import type { RaftNode } from '../../lib/types/node.ts'
 import type { MachineStreams } from '../../lib/types/streams.ts'
 import { partStreams } from './partStreams.ts'
@@ -57,7 +58,7 @@ export type PartOf<M> = IfTyped<
  * ```
  */
 export function partsOf<P extends Parts | DatabaseParts>(
-  node: NodePart<Part>,
+  node: NodePart<Part> | Omit<NodePart<Part>, ThreadOnly>,
   machine: { readonly parts: P; readonly main: keyof P | undefined } & IfAnyTyped<
     P,
     unknown,
@@ -66,16 +67,16 @@ export function partsOf<P extends Parts | DatabaseParts>(
 ): { readonly [K in keyof P]: PartOf<P[K]> }
 /** The same for plain reducers. */
 export function partsOf<P extends Parts>(
-  node: NodePart<Part>,
+  node: NodePart<Part> | Omit<NodePart<Part>, ThreadOnly>,
   machine: { readonly parts: P; readonly main: keyof P | undefined },
 ): { readonly [K in keyof P]: PlainPart<P[K]> }
 /** The same for a database with services. As on its node, `state$` and `select` fail. */
 export function partsOf<P extends DatabaseParts>(
-  node: NodePart<Part>,
+  node: NodePart<Part> | Omit<NodePart<Part>, ThreadOnly>,
   machine: { readonly parts: P; readonly main: keyof P | undefined },
 ): { readonly [K in keyof P]: PlainPart<AsReducer<P[K]>> }
 export function partsOf<P extends Parts>(
-  node: NodePart<Part>,
+  node: NodePart<Part> | Omit<NodePart<Part>, ThreadOnly>,
   machine: { readonly parts: P; readonly main: keyof P | undefined } & Pick<AnyOptions, 'upgrades'>,
 ): object {
   // The errors do not show the arguments, which may hold secrets.
@@ -91,12 +92,10 @@ export function partsOf<P extends Parts>(
   const boundary = boundaryOf(node)
   const commits$ = innerOf(node, 'commits$')
   const names = Object.keys(parts)
-  const ownerOf = (command: unknown) =>
-    (Array.isArray(command) ? names.find((name) => name === command[0]) : undefined) ?? main
   const partOf = (name: string): PlainPart<Part> => {
     const wrap = (value: unknown) => (name === main ? value : [name, value])
     const unwrap = (value: unknown) => (name === main ? value : (value as readonly unknown[])[1])
-    const owns = (command: unknown): boolean => ownerOf(command) === name
+    const owns = ownerTest({ name, names, main })
     const stateOf = (states: unknown) =>
       // The reset of a database has no state.
       states === undefined
@@ -110,7 +109,7 @@ export function partsOf<P extends Parts>(
     const versionAt = (version: number) =>
       own === undefined ? version : ownVersion({ upgrades: own }, version)
     const part: PlainPart<Part> = {
-      ...partStreams(node, { wrap, unwrap, owns, stateOf, versionAt }),
+      ...partStreams(node as NodePart<Part>, { wrap, unwrap, owns, stateOf, versionAt }),
       apply: (command, options) => node.apply(wrap(command), options),
       propose: (command, options) => node.propose(wrap(command), options),
       query: (query, options) => node.query(wrap(query), options),

@@ -1,4 +1,7 @@
 import { asyncScheduler, interval, Observable, take, type SchedulerLike } from 'rxjs'
+import { boundaryOf } from '../../lib/boundary/boundary.ts'
+import { HOT } from '../../lib/boundary/nodeRows.ts'
+import { threadOf } from '../../lib/boundary/thread.ts'
 import { ConfigError } from '../../lib/protocol/errors.ts'
 import type { Millis } from '../../lib/protocol/types.ts'
 import { monotonicScheduler } from '../../lib/support/monotonic.ts'
@@ -29,14 +32,17 @@ const TIMER_PERIOD = 50
  * Each subscription counts from 0. Share one if several parts of your program need the metrics.
  */
 export function metrics(
-  node: Pick<RaftNode<never, unknown>, 'status$' | 'trace$' | 'callCounts'> &
-    Partial<Pick<RaftNode<never, unknown>, 'consumerStatus' | 'tools'>>,
+  node: Pick<RaftNode<never, unknown>, 'status$' | 'callCounts'> &
+    Partial<Pick<RaftNode<never, unknown>, 'trace$' | 'consumerStatus' | 'tools'>>,
   options: MetricsOptions = {},
 ): Observable<Metrics> {
   checkNames('metrics', options)
   const { period = 1_000, scheduler } = options
   if (!(period > 0 && period < 2 ** 31))
     throw new ConfigError('period', period, 'a time in ms above 0')
+  const thread = threadOf(node)
+  if (thread !== undefined)
+    return boundaryOf(node)!.observable('metrics()', HOT, thread.stream('metrics', { period }))
   return new Observable((subscriber) => {
     const meter = new Meter()
     const earlierCalls = node.callCounts()
@@ -55,7 +61,7 @@ export function metrics(
       subscriber.next({ ...measured, ...healing, ...clients(), ...(consumers && { consumers }) })
     }
     subscriber.add(
-      node.trace$.subscribe({
+      node.trace$!.subscribe({
         next: (trace) => {
           if (trace.type === 'step') meter.onStep(trace.step)
         },

@@ -20,7 +20,7 @@ export function stallWatch(
     if (at - stall.end < 4 * state.config.electionTimeoutMax) {
       notice(
         `the event loop stalled for ${Math.round(stall.length)} ms, and an election followed: ` +
-          'move long work to a worker thread, or raise `electionTimeout` above that time',
+          'if the application has blocked it, run the node in a thread with startThread() of rxraft/thread. Otherwise raise `electionTimeout` above that time',
       )
     }
     stall = undefined

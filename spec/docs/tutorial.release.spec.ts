@@ -23,7 +23,33 @@ function typed(block: Block): string {
   return [commands, ...waits].join('\n')
 }
 
-it('the tutorial runs as it is written, from one replica to a deploy and a restore', async () => {
+/** Moves the start of the server into a module of its own, and replaces its `select` by a query. */
+function inThread(block: Block): Block[] {
+  const start = /const node = await replica\(([^]*?)\n\}\)\n/.exec(block.code)
+  const code = block.code
+    .replace('  queries: {\n', '$&    sold: (seats) => seats.size,\n')
+    .replace('.select((seats) => seats.size)', ".liveQuery({ type: 'sold' })")
+  if (start === null) return [{ ...block, code }]
+  const module = `import { exposeReplica } from 'rxraft/thread'
+    import { machine } from './machine.ts'
+    const { env } = process
+    await exposeReplica(${start[1]!.replace('handleSignals: true,', '')}\n})`
+  const server = code
+    .replace("{ replica } from 'rxraft/replica'", "{ startThread } from 'rxraft/thread'")
+    .replace(
+      start[0],
+      "const node = await startThread<typeof machine>(new URL('node.ts', import.meta.url), { handleSignals: true })\n",
+    )
+  return [
+    { ...block, marks: ['node.ts'], code: module },
+    { ...block, code: server },
+  ]
+}
+
+it.each([
+  ['as it is written', steps],
+  ['with its node in a thread', steps.flatMap(inThread)],
+])('the tutorial runs %s, from one replica to a deploy and a restore', async (_, steps) => {
   const script = [
     `ports300=(0 ${(await freePorts(3)).join(' ')})`,
     `ports770=(0 ${(await freePorts(3)).join(' ')})`,

@@ -28,17 +28,27 @@ function matching(pattern: string): Selection {
 /** These keep the sample within 50 s of processor time. */
 const PAIR_STRIDE = 3
 const HABIT_STRIDE = 21
+const HANDLE_STRIDE = 40
 
 /** Some habits act only on members like these, so the sample has them in each state. */
 const ALWAYS = ['node.consume', 'schedule.run']
+
+/** Each member crosses in a healthy state, and a few do in each other state. */
+const isForHandle = (member: Member, state: State): boolean =>
+  state.name === `thread: ${member.hosts[0]} leader` ||
+  member.name === 'node.apply' ||
+  (MEMBERS.indexOf(member) + STATES.indexOf(state)) % HANDLE_STRIDE === 0
 
 function sample(): Selection {
   const counts = new Map<NamedHabit, number>()
   return {
     hasPair: (member, state) =>
-      ALWAYS.includes(member.name) ||
-      // With `sameHost`, a cell costs several times as much.
-      (!state.sameHost && (MEMBERS.indexOf(member) + STATES.indexOf(state)) % PAIR_STRIDE === 0),
+      state.inThread
+        ? isForHandle(member, state)
+        : ALWAYS.includes(member.name) ||
+          // With `sameHost`, a cell costs several times as much.
+          (!state.sameHost &&
+            (MEMBERS.indexOf(member) + STATES.indexOf(state)) % PAIR_STRIDE === 0),
     hasHabit(habit) {
       const count = counts.get(habit) ?? 0
       counts.set(habit, count + 1)

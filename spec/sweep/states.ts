@@ -182,10 +182,23 @@ const ROWS: Record<Host, Record<string, Row>> = {
   },
 }
 
-export const STATES: readonly State[] = Object.entries(ROWS).flatMap(([host, rows]) =>
+const DIRECT: readonly State[] = Object.entries(ROWS).flatMap(([host, rows]) =>
   Object.entries(rows).map(([name, row]) => ({
     ...row,
     host: host as Host,
     name: `${host} ${name}`,
   })),
 )
+
+/** The states that a handle of `rxraft/thread` is tried in. */
+const IN_THREAD =
+  /^(node (?!not connected|alone|in production|on SQLite)|replica (leader|stopping|stopped|failed)$)/
+
+export const STATES: readonly State[] = [
+  ...DIRECT,
+  ...DIRECT.filter(({ name }) => IN_THREAD.test(name)).map((state) => ({
+    ...state,
+    name: `thread: ${state.name}`,
+    inThread: true,
+  })),
+]

@@ -13,8 +13,13 @@ import { checkSurface } from './surface.ts'
 const cells: CellName[] = []
 const findings: Finding[] = []
 
-const hasMember = ({ host, hasAllMembers }: State, { hosts }: Member): boolean =>
-  hosts.includes(host) || (hasAllMembers === true && hosts.includes('node'))
+/** A handle of `rxraft/thread` has all other members, so a new one is tried there too. */
+const isThreadOnly = ({ key, owner }: Member): boolean =>
+  ['select', 'state$', 'trace$'].includes(key) || owner === 'rows'
+
+const hasMember = ({ host, hasAllMembers, inThread }: State, member: Member): boolean =>
+  (member.hosts.includes(host) || (hasAllMembers === true && member.hosts.includes('node'))) &&
+  !(inThread === true && isThreadOnly(member))
 
 const fits = (habit: NamedHabit, situation: Situation): boolean =>
   (situation.state.habits?.includes(habit.group!) ?? true) && habit.when(situation) === true

@@ -7,6 +7,7 @@ export const LIBRARY: Readonly<Record<string, string>> = {
   coordination: 'extensions/coordination/index.ts',
   admin: 'extensions/admin/index.ts',
   replica: 'extensions/replica/index.ts',
+  thread: 'extensions/thread/index.ts',
   metrics: 'node/metrics/index.ts',
   opentelemetry: 'extensions/opentelemetry/index.ts',
   nest: 'extensions/nest/index.ts',

@@ -2,7 +2,8 @@ import ts from 'typescript'
 
 /** These helpers stay out of `rxraft/internal`, because they need Node.js or belong to an extension that imports it. */
 const HELPERS: Readonly<Record<string, string>> = {
-  coordination: 'checkCommand checkCoordination checkQuery namesIn',
+  admin: 'adminForHandle',
+  coordination: 'checkCommand checkCoordination checkQuery namesIn serverOf',
   replica: 'leaveInSteps replicaInMemory',
   'storage/file': 'claimDirectory ClaimedDirectory diskSpace Place SharedDirectory Space',
   'transport/tcp': 'certifiedId endings renewals',

@@ -1,11 +1,13 @@
 import { once } from 'node:events'
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
-import { ConfigError } from 'rxraft'
+import { ConfigError, type ThreadOnly } from 'rxraft'
+import { threadOf } from 'rxraft/internal'
 import type { AnyNode } from '../anyNode.ts'
 import { httpServer } from '../http/httpServer.ts'
 import { problem, send } from '../http/replies.ts'
 import { fastifyPlugin } from './fastify.ts'
-import { handle, pathOf } from './handle.ts'
+import { handle, pathOf, type Serve } from './handle.ts'
+import { serveByThread } from './inThread.ts'
 import { checkOptions, type AdminOptions } from './options.ts'
 import { routerOf } from './routers.ts'
 import { tokenGuard } from './tokenGuard.ts'
@@ -30,11 +32,15 @@ export interface Admin {
  * Call it on every server, before or after `connect()`. They reach each other through the node's
  * transport, so any one answers for the whole cluster. Throws `ConfigError` for an invalid option.
  */
-export function admin(node: AnyNode, options: AdminOptions = {}): Admin {
+export function admin(
+  node: AnyNode | Omit<AnyNode, ThreadOnly>,
+  options: AdminOptions = {},
+): Admin {
   if ((node as Partial<AnyNode> | undefined)?.tools === undefined)
     throw new ConfigError('node', typeof node, 'the result of raft(), or of await replica()')
   checkOptions(options)
-  const router = routerOf(node, tokenGuard(options), options.directory)
+  const thread = threadOf(node)
+  const serve = thread ? serveByThread(thread, options) : serveHere(node as AnyNode, options)
   const prefix = new URL(`http://host${options.prefix ?? ''}`).pathname.replace(/\/+$/, '')
 
   const handler = (
@@ -45,13 +51,13 @@ export function admin(node: AnyNode, options: AdminOptions = {}): Admin {
     const { url = '/', originalUrl = url } = request
     const rest = below(prefix, url) ?? below(prefix, originalUrl)
     const isHomePage = next !== undefined && pathOf(originalUrl) === '/'
-    if (rest !== undefined && !isHomePage && handle(router, request, response, rest)) return
-    if (next) next()
-    else notFound(response, originalUrl)
+    const otherwise = (): void => (next ? next() : notFound(response, originalUrl))
+    if (rest === undefined || isHomePage) otherwise()
+    else serve(request, response, rest, otherwise)
   }
-  const fastify = fastifyPlugin((request, response, url) => {
-    if (!handle(router, request, response, below(prefix, url) ?? url)) notFound(response, url)
-  })
+  const fastify = fastifyPlugin((request, response, url) =>
+    serve(request, response, below(prefix, url) ?? url, () => notFound(response, url)),
+  )
   const listen = async (port: number, host?: string): Promise<Server> => {
     const server = httpServer(undefined, () => false).on('request', handler)
     await once(server.listen(port, host), 'listening')
@@ -59,6 +65,12 @@ export function admin(node: AnyNode, options: AdminOptions = {}): Admin {
     return server
   }
   return Object.assign(handler, { fastify, listen })
+}
+
+function serveHere(node: AnyNode, options: AdminOptions): Serve {
+  const router = routerOf(node, tokenGuard(options), options.directory)
+  return (request, response, url, otherwise) =>
+    void (handle(router, request, response, url) || otherwise())
 }
 
 const below = (prefix: string, url: string): string | undefined =>

@@ -24,13 +24,21 @@ const PER_SERVER = [
 /** Milliseconds after which a client that reads nothing is dropped. A snapshot may take as long. */
 const RELAY_TIMEOUT = 600_000
 
-/** Answers a request. `url` is its path and query below the prefix. Returns false for an unknown path. */
-export function handle(
-  router: NodeRouter,
+/** Answers a request, or calls `otherwise` for an unknown path. `url` is its path and query below the prefix. */
+export type Serve = (
+  request: IncomingMessage,
+  response: ServerResponse,
+  url: string,
+  otherwise: () => void,
+) => void
+
+/** Returns false for an unknown path, and true if it has sent the browser to the dashboard. */
+export function screen(
+  routes: Routes,
   request: IncomingMessage & { readonly originalUrl?: string },
   response: ServerResponse,
   url: string,
-): boolean {
+): boolean | { readonly member: string | undefined; readonly rest: string; readonly path: string } {
   const [, member, rest = url] = /^\/servers\/([^/?]+)(\/.*)$/.exec(url) ?? []
   const path = pathOf(rest)
   if (path === '' || path === '/') {
@@ -41,7 +49,19 @@ export function handle(
     send(response, { status: 302, headers: { location: last ? `./${last}/ui` : 'ui' }, body: '' })
     return true
   }
-  if (!hasRoute(router.routes, path)) return false
+  return hasRoute(routes, path) && { member, rest, path }
+}
+
+/** Answers a request. Returns false for an unknown path. */
+export function handle(
+  router: NodeRouter,
+  request: IncomingMessage,
+  response: ServerResponse,
+  url: string,
+): boolean {
+  const found = screen(router.routes, request, response, url)
+  if (typeof found === 'boolean') return found
+  const { member, rest, path } = found
   const isRelayed = member !== undefined && PER_SERVER.includes(path)
   const routes = isRelayed ? relayTo(router, member, path) : router.routes
   respond({ ...router, routes }, request, response, rest)

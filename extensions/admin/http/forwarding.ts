@@ -192,5 +192,5 @@ function forwardedHeaders(
 /** Headers that concern only the connection to the leader. */
 const HOP_BY_HOP = ['connection', 'keep-alive', 'transfer-encoding']
 
-const returnedHeaders = (headers: IncomingMessage['headers']): OutgoingHttpHeaders =>
+export const returnedHeaders = (headers: IncomingMessage['headers']): OutgoingHttpHeaders =>
   Object.fromEntries(Object.entries(headers).filter(([name]) => !HOP_BY_HOP.includes(name)))

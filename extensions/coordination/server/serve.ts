@@ -19,7 +19,7 @@ import {
   type Observable,
 } from 'rxjs'
 import { ConfigError } from 'rxraft'
-import { boundaryOf } from 'rxraft/internal'
+import { boundaryOf, threadOf } from 'rxraft/internal'
 import type { LogEvent, WatchSource } from 'rxraft/client/server'
 import { afterPromises, isVirtual } from '../ambient.ts'
 import * as check from '../checks.ts'
@@ -38,6 +38,7 @@ import {
 import { compareClocks } from './clocks.ts'
 import { DeathWatch } from './deaths.ts'
 import { HandOver } from './handOver.ts'
+import { serverInThread } from './inThread.ts'
 import { risks, type Risk } from './majority.ts'
 import { ignoreError, readLocal, type CoordinationNode } from './node.ts'
 import { RetentionWatch } from './retentions.ts'
@@ -201,12 +202,15 @@ const isResult = (value: unknown): value is Result =>
   typeof value === 'object' && value !== null && 'value' in value
 
 /** By the stream of commits, which a node shares with its wrappers, such as that of `traced`. */
-const servers = new WeakMap<object, Server>()
+const servers = new WeakMap<object, ReturnType<typeof serverInThread>>()
 
-export function serverOf(node: CoordinationNode): Server {
+/** For rxraft's own entry points: it may change in any release. */
+export function serverOf(node: CoordinationNode): ReturnType<typeof serverInThread> {
+  const thread = threadOf(node)
+  // What the server sees of a failure has not reached the application.
+  const start = () => new Server(boundaryOf(node)?.innerOf(node) ?? node)
   if (!servers.has(node.commits$))
-    // What the server sees of a failure has not reached the application.
-    servers.set(node.commits$, new Server(boundaryOf(node)?.innerOf(node) ?? node))
+    servers.set(node.commits$, thread ? serverInThread(node, thread) : start())
   return servers.get(node.commits$)!
 }
 

@@ -30,7 +30,7 @@ import { fileOptionsOf, startOrHeal, type AnyOptions } from '../start.ts'
 import { checkSameHost } from './checks.ts'
 import { addressesIn, loopbackNetwork } from './network.ts'
 import { overdue, shortfalls } from './shortfalls.ts'
-import { followSupervisor, restartFor } from './supervisor.ts'
+import { restartFor, SUPERVISOR, supervisorFor, type Supervisor } from './supervisor.ts'
 import { takePlace, unlessLocked, type TakenPlace } from './takePlace.ts'
 
 /** Starts a replica on a free place of the directory. Until it resolves, it can move to a place that a quorum needs more. */
@@ -94,13 +94,14 @@ async function startAt<S, C, R, Q, A>(
 /** Tells `stays` once whether the start goes on at this place. After that, only a restart can move the process. */
 const watchPlace =
   (
-    { handleSignals }: AnyOptions,
+    options: AnyOptions & { readonly [SUPERVISOR]?: Supervisor },
     shared: SharedDirectory<Saved>,
     own: number,
     stays: Pick<Observer<boolean>, 'next'>,
   ): Companion =>
   (state$, replica, isLeaving) => {
     const { scheduler } = replica
+    const supervisor = options[SUPERVISOR] ?? supervisorFor(options.handleSignals)
     const shortfall$ = shortfalls(state$, shared, scheduler).pipe(share())
     const leaving$ = state$.pipe(filter(({ leaving }) => leaving !== undefined))
     const started$ = merge(
@@ -119,12 +120,12 @@ const watchPlace =
       filter(Boolean),
       mergeMap(() => overdue(shortfall$, own, scheduler).pipe(takeUntil(leaving$))),
       take(1),
-      mergeMap((shortfall) => restartFor(shortfall, replica, handleSignals)),
+      mergeMap((shortfall) => restartFor(shortfall, replica, supervisor)),
     )
     const counted$ = shortfall$.pipe(
       map((shortfall): ReplicaEvent => ({ type: 'counted', shortfall })),
     )
-    return merge(restarts$, counted$, followSupervisor(isLeaving, replica, handleSignals))
+    return merge(restarts$, counted$, supervisor.follow(isLeaving, replica))
   }
 
 /** `pm2 reload` stops the old process once the new one listens, which must then be fit to take its vote. */

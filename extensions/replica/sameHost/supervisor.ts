@@ -43,8 +43,26 @@ const ownWorker = (): Worker | undefined =>
 /** Each replica of this process that has no `handleSignals`, and how it passes its vote on. */
 const listening = new Map<Replica, () => void>()
 
+/** What a replica needs of its process. */
+export interface Supervisor {
+  readonly follow: (isLeaving: () => boolean, replica: Replica) => Observable<ReplicaEvent>
+  /** Whether another process starts if this one ends. */
+  readonly mayRestart: boolean
+}
+
+/** The key of a `Supervisor` among the options of a replica in a thread, which sees neither signals nor the primary. */
+export const SUPERVISOR = /* @__PURE__ */ Symbol.for('rxraft.supervisor')
+
+export const supervisorFor = (handleSignals: HandleSignals): Supervisor => ({
+  follow: (isLeaving, replica) => followSupervisor(isLeaving, replica, handleSignals),
+  get mayRestart() {
+    const isSupervised = ownWorker() !== undefined || process.env.pm_id !== undefined
+    return isSupervised && handleSignals !== false
+  },
+})
+
 /** Leaves when the supervisor wants the process to end. Emits an event if only the vote is to go. */
-export function followSupervisor(
+function followSupervisor(
   isLeaving: () => boolean,
   replica: Replica,
   handleSignals: HandleSignals,
@@ -126,10 +144,9 @@ function onSignal(signal: NodeJS.Signals): void {
 export function restartFor(
   { free }: Shortfall,
   replica: Replica,
-  handleSignals: HandleSignals,
+  { mayRestart }: Supervisor,
 ): Observable<Notice> {
-  const isSupervised = ownWorker() !== undefined || process.env.pm_id !== undefined
-  if (!isSupervised || handleSignals === false) return EMPTY
+  if (!mayRestart) return EMPTY
   const message = `the cluster has no quorum, because no process has returned to ${list(free)}. This process has no vote, and ends so that the next one takes that place: start it again`
   const end = () =>
     void replica.stop({ timeout: STOP_MS }).finally(() => process.kill(process.pid, 'SIGTERM'))

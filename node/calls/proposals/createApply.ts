@@ -7,6 +7,7 @@ import { leaderOf } from '../../../lib/protocol/state.ts'
 import type { Millis } from '../../../lib/protocol/types.ts'
 import { AbortSignals, checkSignal } from '../../../lib/support/abortSignals.ts'
 import type { Deadlines, DeadlineObserver } from '../../../lib/support/deadlines.ts'
+import { ENCODED } from '../../../lib/support/relayed.ts'
 import { failUnlessStarted, type StartState } from '../failUnlessStarted.ts'
 import { isResult } from '../heldResults.ts'
 import type { ApplyOptions, RaftNode, SubmitObserver } from '../../../lib/types/node.ts'
@@ -21,6 +22,8 @@ interface ApplyContext<C, R> extends StartState {
   readonly forwarded: Pick<Ordering<C, R>, 'submit'>
 }
 
+type Options = ApplyOptions & { readonly [ENCODED]?: Uint8Array }
+
 /** Creates `node.apply`. */
 export const createApply = <C, R>(
   context: ApplyContext<C, R>,
@@ -30,15 +33,23 @@ export const createApply = <C, R>(
   boundary: Pick<Boundary, 'rejection'>,
 ): RaftNode<C, R>['apply'] => {
   const signals = new AbortSignals()
-  const submit = (command: C, call: ApplyCall<R>, onQueued: ApplyOptions['onQueued']): void => {
+  const submit = (
+    command: C,
+    call: ApplyCall<R>,
+    onQueued: ApplyOptions['onQueued'],
+    encoded?: Uint8Array,
+  ): void => {
     try {
-      call.command = context.forwarded.submit(command, call)
+      call.command = context.forwarded.submit(command, call, encoded)
       if (call.command !== undefined) call.command.onQueued = onQueued
     } catch (error) {
       call.failed(error as Error)
     }
   }
-  return (command, { signal, timeout = defaultTimeout, onQueued } = {}) =>
+  return (
+    command,
+    { signal, timeout = defaultTimeout, onQueued, [ENCODED]: encoded }: Options = {},
+  ) =>
     new Promise<R>((resolve, reject) => {
       checkSignal(signal)
       const call = new ApplyCall<R>(resolve, reject, context, boundary)
@@ -46,7 +57,8 @@ export const createApply = <C, R>(
       if (signal !== undefined) call.cancelOnAbort(signals, signal)
       failUnlessStarted(context, turnScheduler, (error) => call.cancel(error))
       const admitted = admission.admit(command, true)
-      if (!(admitted instanceof Delayed)) return submit(admitted, call, onQueued)
+      if (!(admitted instanceof Delayed))
+        return submit(admitted, call, onQueued, admitted === command ? encoded : undefined)
       call.admitting = admitted.command$.subscribe({
         next: (valid) => submit(valid, call, onQueued),
         error: (error: unknown) => call.failed(error as Error),

@@ -63,6 +63,8 @@ export const withoutAdvice: readonly Key[] = [
 export const withoutTest: Readonly<Partial<Record<Key, string>>> = {
   'error unknown-format':
     'Only a release that does not exist yet writes such a directory, and the advice is to start it.',
+  'notice application-blocked':
+    'It needs a real thread beside a blocked one. `spec/extensions/thread` blocks applications below and above `hangTimeout`.',
   'error unsupported':
     'The advice is to change the runtime, and these specs have one. `spec/release` runs Deno and Bun.',
 }

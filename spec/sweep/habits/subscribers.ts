@@ -82,7 +82,7 @@ export const subscribers: Habits = {
     begin: (cell) => void cell.watch(cell.open(), { end: cell.world.stop }),
   },
   'disconnect in next': {
-    when: (it) => emits(it) && isSteady(it) && it.state.host === 'node',
+    when: (it) => emits(it) && isSteady(it) && it.state.host === 'node' && !it.state.inThread,
     begin: (cell) => void cell.watch(cell.open(), { next: once(() => cell.world.disconnect()) }),
   },
   'selector throws': {

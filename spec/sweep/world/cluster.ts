@@ -8,6 +8,7 @@ import { replica, type ReplicaOf } from 'rxraft/replica'
 import { memory } from 'rxraft/storage/memory'
 import { network } from 'rxraft/transport/memory'
 import { freePorts } from '../../../tools/rig/ports.ts'
+import { handleOf } from '../../extensions/thread/inProcess.ts'
 import { within } from './clock.ts'
 import { fillableMemory } from './fillableMemory.ts'
 import { reducerMachine, sqliteMachine } from './machines.ts'
@@ -33,6 +34,8 @@ export interface Setup {
   readonly hasInstantDisk?: boolean
   /** The replicas share a directory. Of two, only the leader votes. */
   readonly sameHost?: boolean
+  /** The cell gets the handle of `rxraft/thread` in place of the subject. */
+  readonly inThread?: boolean
   readonly hasLowLimits?: boolean
   readonly strict?: boolean
   readonly isInProduction?: boolean
@@ -45,10 +48,11 @@ export class Cluster {
   peer!: Node
   /** The codes of the subject's notices. */
   readonly notices: string[] = []
-  /** The error with which `fail` ends the subject. */
-  readonly cause = new StorageError('the disk is gone')
+  readonly #cause = new StorageError('the disk is gone')
+  #thread: ReturnType<typeof handleOf> | undefined
   readonly #fault$ = new Subject<never>()
   readonly #full$ = new Subject<void>()
+  #hidden: Node | undefined
   #directory: string | undefined
 
   constructor(private readonly setup: Setup) {}
@@ -80,7 +84,9 @@ export class Cluster {
   async startReplicas(): Promise<void> {
     const starts = (await this.#whereabouts()).map((where, at) =>
       replica({
-        ...this.#options(() => this.subject !== undefined && this.nodes[at] === this.subject),
+        ...this.#options(
+          () => this.subject !== undefined && this.nodes[at] === (this.#hidden ?? this.subject),
+        ),
         ...where,
         machine: reducerMachine(),
         file: { unsafeNoFsync: true, segmentSize: 16_384 },
@@ -95,8 +101,21 @@ export class Cluster {
     })
   }
 
+  async hideSubject(): Promise<void> {
+    const hidden = (this.#hidden = this.subject)
+    this.#thread = handleOf(hidden, { heartbeat: 100 })
+    this.subject = (await within(1_000, this.#thread.started)).node as unknown as Node
+    if (this.peer === hidden) this.peer = this.subject
+  }
+
+  /** The error with which `fail` ends the subject. A handle has its own copy. */
+  get cause(): unknown {
+    const copy = this.#thread?.errors.failure?.cause
+    return copy instanceof StorageError && copy.message === this.#cause.message ? copy : this.#cause
+  }
+
   fail(): void {
-    this.#fault$.error(this.cause)
+    this.#fault$.error(this.#cause)
   }
 
   fillDisk(): void {

@@ -1,0 +1,107 @@
+import { defer, EMPTY, noop, Observable, ReplaySubject, share } from 'rxjs'
+import { Boundary } from '../../../lib/boundary/boundary.ts'
+import { copierOf } from '../../../lib/boundary/copies.ts'
+import { SelfWaits } from '../../../lib/boundary/selfWaits.ts'
+import type { Codec } from '../../../lib/codec.ts'
+import { Stopped } from '../../../lib/protocol/errors.ts'
+import { monotonicScheduler as scheduler } from '../../../lib/support/monotonic.ts'
+import { reportUnhandledError } from '../../../lib/support/report.ts'
+import type { Call, Caller } from '../link/caller.ts'
+import type { Thrown } from '../link/errors.ts'
+import type { Facts } from '../link/shapes.ts'
+
+/** What the application knows of its node's end, and the calls that depend on that. */
+export class Life {
+  readonly boundary: Boundary
+  readonly #ending$ = new ReplaySubject<void>(1)
+  readonly ending$ = this.#ending$.asObservable()
+  hasEnded = false
+  /** Whether commands of `submit` are under way. */
+  hasCommands = (): boolean => false
+
+  constructor(
+    readonly caller: Caller,
+    facts: Facts,
+    codec: Codec<unknown>,
+  ) {
+    const recode = (command: unknown) => codec.decode(new Uint8Array(codec.encode(command)))
+    this.boundary = new Boundary({
+      scheduler,
+      strict: facts.strict,
+      timeouts: facts.timeouts,
+      failure: () => caller.errors.failure,
+      isStopped: () => this.hasEnded,
+      // Before the end, the node itself refuses.
+      isRefusing: () => this.hasEnded,
+      report: this.report,
+      copierOf: (row) => copierOf(row, recode),
+      selfWaits: new SelfWaits(scheduler, (message) => this.report('stop-cut-short', message)),
+    })
+    const next = (failure?: { cause: Thrown }): void => {
+      this.#end(failure && { cause: caller.errors.unpack(failure.cause) })
+      caller.cancel(id)
+    }
+    const id = caller.open(['ending$'], { next, error: noop, complete: noop })
+  }
+
+  readonly report = (code: string, message: string): void =>
+    this.hasEnded
+      ? console.warn(`rxraft: ${message}`)
+      : this.caller.tell('node.tools.report', code, message)
+
+  /** The thread has ended. `cause` counts as the failure of a node that still ran. */
+  onExit(cause: unknown, isError: boolean): void {
+    if (!this.hasEnded) this.#end({ cause })
+    else if (isError) reportUnhandledError(cause)
+    this.caller.close()
+  }
+
+  /** A stream that ends with the node. */
+  stream<T>(...call: Call): Observable<T> {
+    return defer(() => (this.hasEnded ? EMPTY : this.caller.stream<T>(...call)))
+  }
+
+  /** A cold call with an answer. */
+  call<T>(...call: Call): Observable<T> {
+    return defer(() => (this.#refuse(), this.caller.stream<T>(...call)))
+  }
+
+  ask<T>(...call: Call): T {
+    this.#refuse()
+    return this.caller.ask(...call)
+  }
+
+  /** Crosses only while it has subscribers, and once for all. It is replayed if the node's stream is. */
+  hot<T>(path: string, fold = (value: T, _last?: T): T => value): Observable<T> {
+    let replayed: readonly T[] = []
+    const shared$ = new Observable<T>((subscriber) => {
+      const next = (sent: T): void => {
+        const value = fold(sent, replayed[0])
+        if (replayed.length > 0) replayed = [value]
+        subscriber.next(value)
+      }
+      const error = (cause: unknown): void => subscriber.error(cause)
+      const complete = (): void => subscriber.complete()
+      const [id, early] = this.caller.openNow([path], { next, error, complete })
+      replayed = early.slice(-1).map((sent) => fold(sent))
+      return () => this.caller.cancel(id)
+    }).pipe(share())
+    return new Observable((subscriber) => {
+      if (this.hasEnded) return subscriber.complete()
+      if (!shared$.subscribe(subscriber).closed) for (const it of replayed) subscriber.next(it)
+    })
+  }
+
+  #refuse(): void {
+    if (this.hasEnded) throw new Stopped('none', this.caller.errors.failure)
+  }
+
+  #end(failure: ErrorOptions | undefined): void {
+    this.caller.errors.failure = failure
+    this.boundary.close()
+    this.hasEnded = true
+    this.#ending$.next()
+    this.#ending$.complete()
+    if (failure !== undefined) this.boundary.throwUnlessHandled(failure.cause, this.hasCommands())
+  }
+}

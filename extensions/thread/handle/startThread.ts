@@ -1,0 +1,109 @@
+import type { Worker } from 'node:worker_threads'
+import { noop, takeUntil } from 'rxjs'
+import { startForApplication } from '../../../adapters/disk/startThread.ts'
+import { optionCheck } from '../../../lib/options/optionCheck.ts'
+import { assertOption } from '../../../lib/options/values.ts'
+import { MAX_TIMER_MS } from '../../../lib/support/deadlines.ts'
+import { heapLimit } from '../../../lib/support/memory.ts'
+import { listenForSignals } from '../../../node/calls/signals.ts'
+import { leavingOnSignal } from '../../replica/leave.ts'
+import { supervisorFor } from '../../replica/sameHost/supervisor.ts'
+import { Caller } from '../link/caller.ts'
+import { Errors } from '../link/errors.ts'
+import type { Facts, Setup } from '../link/shapes.ts'
+import { callerWire, createPorts } from '../link/wire.ts'
+import type { AnyMachine, ThreadOf, ThreadOptions } from '../types.ts'
+import { createHandle, type Handle } from './createHandle.ts'
+import { programFor, startError, urlOf } from './module.ts'
+
+const HANG_TIMEOUT_MS = 10_000
+
+/**
+ * Runs a replica in a worker thread, so that a busy event loop does not slow the cluster. `module` calls `exposeReplica`.
+ *
+ * ```ts
+ * const node = await startThread<typeof machine>(new URL('./node.js', import.meta.url), { handleSignals: true })
+ * await node.ready()
+ * ```
+ *
+ * Resolves and rejects as `replica()` does, and with `ConfigError` for a module that cannot be loaded. Use the handle like a
+ * node. Its handlers run in the application. See docs/guide/threads.md.
+ *
+ * @param module A URL, or the path of a file.
+ */
+export async function startThread<M = AnyMachine>(
+  module: URL | string,
+  options: ThreadOptions = {},
+): Promise<ThreadOf<M>> {
+  const url = urlOf(module)
+  checkOptions(options)
+  const { handleSignals, hangTimeout = HANG_TIMEOUT_MS, codec } = options
+  const supervisor = supervisorFor(handleSignals)
+  const worker = startForApplication(programFor(url), options.workerData, {
+    maxOldGenerationSizeMb: Math.floor(heapLimit() / 2 ** 20),
+    ...options.resourceLimits,
+  })
+  const [own, other] = createPorts()
+  const setup: Setup = {
+    hangTimeout,
+    hasCodec: codec !== undefined,
+    mayRestart: supervisor.mayRestart,
+    ownsOutput: ![process.stdout, process.stderr].some((it) => Object.hasOwn(it, 'write')),
+  }
+  worker.postMessage([other, setup], [other.frames, other.replies])
+  const wire = callerWire(own)
+  const caller = new Caller(wire, new Errors(options.errors))
+  const handle = await new Promise<Handle>((resolve, reject) => {
+    let started: Handle | undefined
+    const next = (facts: Facts): void => {
+      resolve((started = createHandle(caller, facts, codec)))
+      setImmediate(() => caller.tell('resume'))
+      const replica = () => started!.node
+      listenForSignals(replica(), leavingOnSignal(handleSignals, replica), started)
+      if (facts.sameHost)
+        supervisor
+          .follow(started.isStopping, replica())
+          .pipe(takeUntil(started.life.ending$))
+          .subscribe({ next: (event) => caller.tell('supervise', event), error: noop })
+    }
+    caller.open(['start'], { next, error: reject, complete: noop })
+    onExit(worker, (thrown, code) => {
+      wire.drain()
+      const error = thrown && caller.errors.unpack(caller.errors.pack(thrown.error))
+      if (started === undefined) return reject(startError(url, error) as Error)
+      const cause = error ?? new Error(`the thread of the node has exited with the code ${code}`)
+      started.life.onExit(cause, thrown !== undefined)
+    })
+  }).catch(async (error: unknown) => {
+    await worker.terminate()
+    throw error
+  })
+  return handle.node as unknown as ThreadOf<M>
+}
+
+/** By then the thread has let go of its files and ports. */
+function onExit(
+  worker: Worker,
+  end: (thrown: { error: unknown } | undefined, code: number) => void,
+) {
+  let thrown: { error: unknown } | undefined
+  worker.on('error', (error) => (thrown ??= { error })).on('exit', (code) => end(thrown, code))
+}
+
+const checkNames = /* @__PURE__ */ optionCheck(
+  { startThread: 'handleSignals hangTimeout workerData resourceLimits errors codec strict' },
+  {},
+  { startThread: 'the options of the replica belong to exposeReplica' },
+)
+
+function checkOptions(options: ThreadOptions): void {
+  checkNames('startThread', options, options.strict)
+  const { handleSignals = false, hangTimeout = HANG_TIMEOUT_MS, errors = [] } = options
+  const isHandler = ['boolean', 'function'].includes(typeof handleSignals)
+  assertOption('handleSignals', handleSignals, isHandler, 'true, false or a function')
+  const isTime =
+    typeof hangTimeout === 'number' && hangTimeout >= 100 && hangTimeout <= MAX_TIMER_MS
+  assertOption('hangTimeout', hangTimeout, isTime, `from 100 to ${MAX_TIMER_MS} ms`)
+  const areClasses = Array.isArray(errors) && errors.every((it) => typeof it === 'function')
+  assertOption('errors', errors, areClasses, 'an array of classes')
+}

@@ -1,0 +1,103 @@
+import {
+  concat,
+  concatMap,
+  defer,
+  EMPTY,
+  finalize,
+  ignoreElements,
+  NEVER,
+  Observable,
+  Subject,
+  takeUntil,
+  type Subscriber,
+  type Subscription,
+} from 'rxjs'
+import { captureContext } from '../../../lib/support/asyncContext.ts'
+import { RunningHandler } from '../../../node/calls/runningHandler.ts'
+import { sequence, settled, type Sequence } from '../../../node/streams/sequence.ts'
+import type { Paced, Settlement, Turn } from '../link/shapes.ts'
+import type { Life } from './life.ts'
+
+/** A function of the application that the node waits for. */
+export interface Handling<T> {
+  readonly title: string
+  readonly handle: (value: T) => unknown
+  /** Whether its error ends the stream. Otherwise the node gets it. */
+  readonly isFatal?: boolean
+}
+
+/** Runs the handler for each turn that the node gives it, and emits the node's values. */
+export const handled = <T>(
+  { boundary, caller, ending$ }: Life,
+  turn$: Observable<Turn<T>>,
+  { title, handle, isFatal = false }: Handling<T>,
+): Observable<T> =>
+  defer(() => {
+    const inContext = captureContext()
+    const givenUp$ = new Subject<void>()
+    let isGivenUp = false
+    let lastSeen = 0
+    const end$ = ending$.pipe(ignoreElements())
+    const running = new Map<number, Subscription>()
+
+    function begin(value: T, turn: number, subscriber: Subscriber<T>): void {
+      lastSeen = turn
+      let settlement: Settlement = 'aborted'
+      const handler = new RunningHandler(title, () => caller.tell('turns.settle', turn, settlement))
+      handler.giveUp = () => ((isGivenUp = true), givenUp$.next(), handler.end())
+      function* run(): Sequence {
+        try {
+          const call = () => handler.call(() => handle(value))
+          yield* settled(call, NEVER, (code) => boundary.runHandler(handler, code))
+          settlement = 'done'
+        } catch (error) {
+          if (isFatal) subscriber.error(error)
+          else settlement = { error: caller.errors.pack(error) }
+        }
+        handler.end()
+      }
+      // The handler may end the subscription before it returns.
+      const work$ = new Observable((own) => {
+        own.add(() => (running.delete(turn), handler.abandon()))
+        subscriber.add(own)
+        running.set(turn, own)
+        return sequence(run, inContext).subscribe(own)
+      })
+      work$.subscribe()
+    }
+
+    const value$ = new Observable<T>((subscriber) =>
+      turn$.pipe(finalize(() => caller.tell('turns.dropAfter', lastSeen))).subscribe({
+        next: ([type, value, turn]) => {
+          if (type === 'value') subscriber.next(value)
+          else if (type === 'handle') begin(value, turn, subscriber)
+          else running.get(turn)?.unsubscribe()
+        },
+        error: (error: unknown) => subscriber.error(error),
+        complete: () => subscriber.complete(),
+      }),
+    )
+    return concat(
+      value$.pipe(takeUntil(givenUp$)),
+      defer(() => (isGivenUp ? end$ : EMPTY)),
+    )
+  })
+
+/** Gives each value to a reader, and waits for what that returns. */
+export const paced = <T>(
+  { caller }: Life,
+  paced$: Observable<Paced<T>>,
+  read: (value: T) => unknown,
+): Observable<T> =>
+  defer(() => {
+    const inContext = captureContext()
+    return paced$.pipe(
+      concatMap(([value, turn]) =>
+        sequence<T>(function* (output) {
+          yield* settled(() => read(value))
+          output.next(value)
+          if (turn !== undefined) caller.tell('turns.settle', turn, 'done')
+        }, inContext),
+      ),
+    )
+  })

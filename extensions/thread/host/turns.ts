@@ -1,0 +1,90 @@
+import { defer, EMPTY, from, map, mergeMap, NEVER, Observable, tap, throwError } from 'rxjs'
+import type { Callee } from '../link/callee.ts'
+import type { Paced, Settlement, Turn } from '../link/shapes.ts'
+
+/** A paced stream runs ahead of its reader by this many values or bytes. */
+const AHEAD = { values: 256, bytes: 2 ** 20 }
+
+type Run<T> = (handle: (value: T) => Observable<never>) => Observable<T>
+
+/** Lets the node wait for code that runs in the application. */
+export class Turns {
+  readonly #open = new Map<number, (settlement: Settlement) => void>()
+  /** The turns of a stream that the application has just left. */
+  #left: readonly number[] = []
+  #last = 0
+
+  constructor(private readonly callee: Pick<Callee, 'errors' | 'sent'>) {}
+
+  settle(turn: number, settlement: Settlement): void {
+    this.#open.get(turn)?.(settlement)
+    this.#open.delete(turn)
+  }
+
+  /** A turn that was on its way to a stream which the application has left never begins, so nobody else would settle it. */
+  dropAfter(lastSeen: number): void {
+    for (const turn of this.#left) if (turn > lastSeen) this.settle(turn, 'aborted')
+    this.#left = []
+  }
+
+  /** Gives `run` a handler that stands for the application's. */
+  handled<T>(run: Run<T>): Observable<Turn<T>> {
+    return defer(() => {
+      let open: readonly number[] = []
+      const turn$ = new Observable<Turn<T>>((subscriber) => {
+        const emit = (event: Turn<T>): void => {
+          if (event[0] === 'handle') open = [...open.filter((it) => this.#open.has(it)), event[2]]
+          subscriber.next(event)
+        }
+        return run(this.#handlerFor(emit))
+          .pipe(map((value) => ['value', value] as const))
+          .subscribe(subscriber)
+      })
+      return turn$.pipe(tap({ unsubscribe: () => (this.#left = open) }))
+    })
+  }
+
+  /**
+   * The node aborts the Observable of a handler, and waits for its promise. Only the application sees which of them it is,
+   * so this handler returns both.
+   */
+  #handlerFor<T>(emit: (turn: Turn<T>) => void): (value: T) => Observable<never> {
+    return (value) => {
+      const [turn, settled] = this.#begin()
+      emit(['handle', value, turn])
+      const end$ = from(settled).pipe(
+        mergeMap((it) => {
+          if (typeof it === 'string') return it === 'done' ? EMPTY : NEVER
+          return throwError(() => this.callee.errors.unpack(it.error))
+        }),
+        tap({ unsubscribe: () => emit(['abort', null, turn]) }),
+      )
+      return Object.assign(end$, { then: settled.then.bind(settled) })
+    }
+  }
+
+  /** Sends what `run` hands over, at the pace of the application, but without a round trip for each value. */
+  paced<T>(run: (send: (value: T) => unknown) => Observable<unknown>): Observable<Paced<T>> {
+    return new Observable((subscriber) => {
+      let [values, since, turn] = [0, this.callee.sent, 0]
+      const send = (value: T): unknown => {
+        if (++values < AHEAD.values && this.callee.sent - since < AHEAD.bytes)
+          return subscriber.next([value])
+        const begun = this.#begin()
+        ;[values, since, turn] = [0, this.callee.sent, begun[0]]
+        subscriber.next([value, turn])
+        return begun[1]
+      }
+      subscriber.add(() => this.settle(turn, 'aborted'))
+      return run(send).subscribe({
+        error: (error: unknown) => subscriber.error(error),
+        complete: () => subscriber.complete(),
+      })
+    })
+  }
+
+  #begin(): readonly [turn: number, settled: Promise<Settlement>] {
+    const turn = ++this.#last
+    return [turn, new Promise((resolve) => this.#open.set(turn, resolve))]
+  }
+}

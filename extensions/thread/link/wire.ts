@@ -1,0 +1,114 @@
+// Moves frames between the two threads. Shared counters let each side wait for the other without its event loop.
+import { MessageChannel, receiveMessageOnPort, type MessagePort } from 'node:worker_threads'
+
+interface Wire {
+  post(frame: Uint8Array): void
+  listen(receive: (frame: Uint8Array) => void): void
+}
+
+/** The application's end. */
+export interface CallerWire extends Wire {
+  /** Blocks until the node's thread replies. Returns `undefined` if that thread has ended. */
+  awaitReply(): Uint8Array | undefined
+  /** Receives the frames that wait. */
+  drain(): void
+}
+
+/** The end in the node's thread. */
+export interface CalleeWire extends Wire {
+  reply(frame: Uint8Array): void
+  /** The weight of all frames that the application has received, modulo 2^32. */
+  readonly received: number
+  /** Blocks, but goes on receiving frames. */
+  waitUntil(isDone: () => boolean): void
+  /** From now on the wire does not keep the thread alive. */
+  release(): void
+}
+
+/** What one thread needs for its end. */
+export interface Ports {
+  readonly frames: MessagePort
+  readonly replies: MessagePort
+  readonly counters: Int32Array
+}
+
+const [ACTIONS, REPLIES, RECEIVED] = [0, 1, 2]
+
+/** About the memory of a frame that waits. */
+export const weightOf = (frame: Uint8Array): number => frame.buffer.byteLength + 256
+
+/** A thread that runs out of memory cannot say so. */
+const PROBE_MS = 100
+
+export function createPorts(): readonly [caller: Ports, callee: Ports] {
+  const [frames, replies] = [new MessageChannel(), new MessageChannel()]
+  const counters = new Int32Array(new SharedArrayBuffer(12))
+  return [
+    { frames: frames.port1, replies: replies.port1, counters },
+    { frames: frames.port2, replies: replies.port2, counters },
+  ]
+}
+
+const send = (port: MessagePort, frame: Uint8Array): void =>
+  port.postMessage(frame, [frame.buffer as ArrayBuffer])
+
+const take = (port: MessagePort) => receiveMessageOnPort(port)?.message as Uint8Array | undefined
+
+function drain(port: MessagePort): void {
+  for (let frame = take(port); frame !== undefined; frame = take(port)) port.emit('message', frame)
+}
+
+function count(counters: Int32Array, counter: number): void {
+  Atomics.add(counters, counter, 1)
+  Atomics.notify(counters, counter)
+}
+
+export function callerWire({ frames, replies, counters }: Ports): CallerWire {
+  // `postMessage` returns whether the other port is open.
+  const probe = (): unknown => replies.postMessage(0)
+  const whileOpen = probe()
+  return {
+    post: (frame) => (send(frames, frame), count(counters, ACTIONS)),
+    listen(receive) {
+      frames.on('message', (frame: Uint8Array) => {
+        Atomics.add(counters, RECEIVED, weightOf(frame))
+        count(counters, ACTIONS)
+        receive(frame)
+      })
+      // The thread itself keeps the process alive.
+      frames.unref()
+    },
+    awaitReply() {
+      for (;;) {
+        const seen = Atomics.load(counters, REPLIES)
+        const reply = take(replies)
+        if (reply !== undefined) return reply
+        const isLate = Atomics.wait(counters, REPLIES, seen, PROBE_MS) === 'timed-out'
+        if (isLate && probe() !== whileOpen) return undefined
+      }
+    },
+    drain: () => drain(frames),
+  }
+}
+
+export const calleeWire = ({ frames, replies, counters }: Ports): CalleeWire => ({
+  post: (frame) => send(frames, frame),
+  listen: (receive) => void frames.on('message', receive),
+  reply(frame) {
+    drain(replies)
+    send(replies, frame)
+    count(counters, REPLIES)
+  },
+  get received() {
+    return Atomics.load(counters, RECEIVED)
+  },
+  waitUntil(isDone) {
+    for (;;) {
+      const seen = Atomics.load(counters, ACTIONS)
+      drain(frames)
+      if (isDone()) return
+      Atomics.wait(counters, ACTIONS, seen)
+    }
+  },
+  release: () => frames.unref(),
+})

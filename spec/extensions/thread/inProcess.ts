@@ -1,0 +1,62 @@
+// Both sides of `rxraft/thread` in one thread, so that virtual time and the sources themselves can run them.
+import { noop } from 'rxjs'
+import { serverOf } from 'rxraft/coordination'
+import { createHandle, type Handle } from '../../../extensions/thread/handle/createHandle.ts'
+import type { AnyReplica } from '../../../extensions/thread/host/calls.ts'
+import { serve, type Host } from '../../../extensions/thread/host/serve.ts'
+import { Callee } from '../../../extensions/thread/link/callee.ts'
+import { Caller } from '../../../extensions/thread/link/caller.ts'
+import { Errors } from '../../../extensions/thread/link/errors.ts'
+import type { Facts } from '../../../extensions/thread/link/shapes.ts'
+import { weightOf } from '../../../extensions/thread/link/wire.ts'
+
+/** Delivers frames in a later turn, as a port does. */
+class Lane {
+  receive: (frame: Uint8Array) => void = noop
+  isPaused = false
+  frames = 0
+  readonly #waiting: Uint8Array[] = []
+
+  readonly post = (frame: Uint8Array): void => {
+    this.frames++
+    this.#waiting.push(frame)
+    setImmediate(() => this.isPaused || this.drain())
+  }
+
+  readonly drain = (): void => {
+    while (this.#waiting.length > 0) this.receive(this.#waiting.shift()!)
+  }
+}
+
+/** Nothing can block here, so the node never waits for the application. `toApplication.isPaused` stands for a blocked one. */
+export function handleOf(replica: object, options: Host['options'] = {}) {
+  const [toNode, toApplication] = [new Lane(), new Lane()]
+  const replies: Uint8Array[] = []
+  let received = 0
+  const callee = new Callee({
+    post: toApplication.post,
+    listen: (receive) => (toNode.receive = receive),
+    reply: (frame) => replies.push(frame),
+    get received() {
+      return received
+    },
+    waitUntil: noop,
+    release: noop,
+  })
+  const errors = new Errors()
+  const caller = new Caller(
+    {
+      post: toNode.post,
+      listen: (receive) =>
+        (toApplication.receive = (frame) => ((received += weightOf(frame)), receive(frame))),
+      awaitReply: () => (toNode.drain(), replies.shift()),
+      drain: toApplication.drain,
+    },
+    errors,
+  )
+  serve(replica as AnyReplica, callee, { hangTimeout: 10_000, options, serverOf, supervise: noop })
+  const started: Promise<Handle> = caller
+    .promise<Facts>('start')
+    .then((facts) => createHandle(caller, facts, options.codec as never))
+  return { started, errors, toNode, toApplication }
+}
