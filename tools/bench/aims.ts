@@ -20,3 +20,9 @@ export const AIMS_AGAINST_RELEASES: Aims = {
   'fresh write on a follower': { atMost: 1 },
   'warm write on a follower': { atMost: 1 },
 }
+
+/** Of `rxraft/thread`, by the name of what it is compared with. */
+export const AIMS_OF_THREAD: Readonly<Record<string, Aims>> = {
+  etcd: { 'write on a follower, busy loop': { atMost: 1 } },
+  replica: { 'warm write on a follower': { atMost: 1.1 }, '255 callers': { atLeast: 0.9 } },
+}

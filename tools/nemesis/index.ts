@@ -13,6 +13,7 @@ import { line, report } from './report.ts'
 import { sqliteNemesis } from './sqlite/run.ts'
 import { emptyTally, sum, type Tally } from './tally.ts'
 import { runTest } from './testRun.ts'
+import { threads } from './threads/run.ts'
 import { exitCodes, verdictOf, worst, type Evidence, type Verdict } from './verdict.ts'
 
 const MINUTE = 60_000
@@ -56,6 +57,7 @@ try {
   else if (options.jobs) process.exitCode = exitCodes[await runJobs(options.jobs, options)]
   else if (!existsSync(CLI)) throw new Error('dist/kv/cli.js is missing: npm run build')
   else if (options.sqlite) process.exitCode = exitCodes[await sqliteNemesis(options)]
+  else if (options.threads) process.exitCode = exitCodes[await sqliteNemesis(options, threads)]
   else process.exitCode = exitCodes[await nemesis(options)]
 } catch (error) {
   console.error(error instanceof Error ? error.message : error)

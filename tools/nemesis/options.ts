@@ -10,6 +10,7 @@ Real servers under real faults: kill, pause, cut, one-way cut, packet loss, cloc
   --seed N        seed of the schedule and of the clients (default 1)
   --only KIND[,…] inject only these faults: ${kinds.join(', ')}
   --sqlite        test SQLite machines under kill -9 instead of the store; needs no root
+  --threads       test rxraft/thread instead: block the applications of replicas; needs no root
   --loopback      run servers on 127.0.0.1, without the faults that need root
   --json          print the result as one line of JSON
   --jobs          test rxraft/coordination instead: kill servers and workers of a queue (needs no root)
@@ -29,6 +30,7 @@ export interface Options {
   readonly jobs: number | undefined
   readonly only: readonly Kind[]
   readonly sqlite: boolean
+  readonly threads: boolean
   readonly loopback: boolean
   readonly json: boolean
 }
@@ -45,6 +47,7 @@ export function parse(args: readonly string[]): Options | undefined {
       seed: { type: 'string', default: '1' },
       only: { type: 'string' },
       sqlite: { type: 'boolean', default: false },
+      threads: { type: 'boolean', default: false },
       loopback: { type: 'boolean', default: false },
       json: { type: 'boolean', default: false },
       help: { type: 'boolean', default: false },
@@ -58,6 +61,7 @@ export function parse(args: readonly string[]): Options | undefined {
     seed: seedOf(values.seed),
     only: values.only?.split(',').map(kindOf) ?? kinds,
     sqlite: values.sqlite,
+    threads: values.threads,
     loopback: values.loopback,
     json: values.json,
   }

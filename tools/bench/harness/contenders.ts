@@ -33,8 +33,8 @@ const CALL_TIMEOUT_MS = 60_000
 const scriptOf = (name: string): string =>
   fileURLToPath(new URL(`../subjects/application/${name}.ts`, import.meta.url))
 
-/** What `writes` can run beside this tree. `thread` is this tree with its node in a worker thread. */
-export const RIVALS = ['0.5', '0.6', '0.7', 'etcd', 'thread'] as const
+/** What `writes` can run beside this tree. `replica` is its `replica()`, and `thread` the same behind `rxraft/thread`. */
+export const RIVALS = ['0.5', '0.6', '0.7', 'etcd', 'replica', 'thread'] as const
 
 export type Rival = (typeof RIVALS)[number]
 
@@ -47,12 +47,12 @@ async function rxraftContender(
   rows: number,
   environment: Environment,
 ): Promise<Contender> {
-  const script = await (name === 'rxraft' || name === 'thread'
-    ? unreleased(scriptOf(name), environment.directory)
+  const script = await (name === 'rxraft' || name === 'replica' || name === 'thread'
+    ? unreleased(scriptOf(name === 'thread' ? 'replica' : name), environment.directory)
     : released(scriptOf('rxraft'), name))
   const ports = await freePorts(3)
   const directory = mkdtempSync(join(environment.directory, 'writes-'))
-  const settings = { rows, callTimeout: CALL_TIMEOUT_MS }
+  const settings = { rows, callTimeout: CALL_TIMEOUT_MS, inThread: name === 'thread' }
   return {
     name,
     launch: () => launchScript(name, script, ports, settings, { ...environment, directory }),

@@ -1,5 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { AIMED_ROWS, AIMS_AGAINST_ETCD, AIMS_AGAINST_RELEASES, type Aims } from '../aims.ts'
+import {
+  AIMED_ROWS,
+  AIMS_AGAINST_ETCD,
+  AIMS_AGAINST_RELEASES,
+  AIMS_OF_THREAD,
+  type Aims,
+} from '../aims.ts'
 import { actAll, underLoad } from '../harness/applications.ts'
 import {
   contenderNamed,
@@ -41,6 +47,9 @@ const LOAD_ROUNDS = 4
 /** A load runs this long before it counts, so that V8 has seen batches of its size. */
 const LOAD_WARM_UP_MS = 300
 
+/** Of a process of the application, before the first load. */
+const MEMORY = 'resident memory'
+
 /** The figure of each cluster, by the name of the metric. */
 type Figures = Record<string, readonly number[]>
 
@@ -53,7 +62,8 @@ interface Lineup {
 
 export const writes: Suite = {
   name: 'writes',
-  about: 'writes and reads on three servers, beside the releases 0.6 and 0.7 and etcd',
+  about:
+    'writes and reads on three servers, beside the releases 0.6 and 0.7, etcd, and a node in a thread',
   onlyNamed: true,
   run: async (effort, environment, print) => {
     const { rows = AIMED_ROWS, beside } = effort
@@ -66,7 +76,7 @@ export const writes: Suite = {
         contenders.push(await contenderNamed(name, rows, environment))
       await fillAll(contenders, rows)
       const runs = await allRuns(contenders, effort, print)
-      const { figures, ratios } = compare(contenders, runs, rows === AIMED_ROWS ? AIMS : {})
+      const { figures, ratios } = compare(contenders, runs, rows === AIMED_ROWS)
       print(`\n${formatGrid(figures)}\n\n${formatGrid(ratios)}`)
       return [...figures, ...ratios]
     } finally {
@@ -89,27 +99,33 @@ async function allRuns(
   return all
 }
 
-/** The first contender is this tree. */
-function compare(contenders: readonly Contender[], runs: readonly Figures[], aims: typeof AIMS) {
+/** The first contender is this tree. A thread is compared with what it has aims against. */
+function compare(contenders: readonly Contender[], runs: readonly Figures[], hasAims: boolean) {
   const metrics = Object.keys(runs[0]!)
   const quantity = (contender: number, metric: string) => ({
     suite: 'writes',
     case: contenders[contender]!.name,
     metric,
-    unit: metric.endsWith('callers') ? 'writes/s' : 'ms',
+    unit: metric === MEMORY ? 'MB' : metric.endsWith('callers') ? 'writes/s' : 'ms',
     values: runs.map((run) => run[metric]![contender]!),
   })
-  const ratiosTo = ({ name }: Contender, other: number): Result[] =>
+  const ratiosTo = (own: number, { name }: Contender, other: number, aims: typeof AIMS): Result[] =>
     metrics.map((metric) =>
       summarize({
-        ...quantity(0, metric),
+        ...quantity(own, metric),
         baseline: { name, values: quantity(other, metric).values },
-        aim: aims[name]?.[metric],
+        aim: hasAims ? aims[name]?.[metric] : undefined,
       }),
     )
+  const thread = contenders.findIndex(({ name }) => name === 'thread')
   return {
     figures: contenders.flatMap((_, i) => metrics.map((metric) => summarize(quantity(i, metric)))),
-    ratios: contenders.flatMap((contender, i) => (i === 0 ? [] : ratiosTo(contender, i))),
+    ratios: [
+      ...contenders.flatMap((it, i) => (i === 0 || i === thread ? [] : ratiosTo(0, it, i, AIMS))),
+      ...contenders.flatMap((it, i) =>
+        thread > 0 && it.name in AIMS_OF_THREAD ? ratiosTo(thread, it, i, AIMS_OF_THREAD) : [],
+      ),
+    ],
   }
 }
 
@@ -121,12 +137,18 @@ async function measure(lineup: Lineup, seconds: number): Promise<Figures> {
   return {
     ...fresh,
     ...(await callsAlone(lineup, 'warm')),
+    [MEMORY]: await Promise.all(lineup.clusters.map(residentMegabytes)),
     'write on a follower, full pool': await latencies(lineup, 'write', 'follower', 'full pool'),
     'write on a follower, busy loop': await latencies(lineup, 'write', 'follower', 'busy loop'),
     '3 callers': await rates(lineup, 3, seconds),
     '48 callers': await rates(lineup, 48, seconds),
     '255 callers': await rates(lineup, 255, seconds),
   }
+}
+
+async function residentMegabytes({ servers }: Cluster): Promise<number> {
+  const all = await Promise.all(servers.map((server) => server.call('memory')))
+  return mean(all.map(({ rss }) => rss / 1e6))
 }
 
 const callsAlone = async (lineup: Lineup, age: string): Promise<Figures> => ({

@@ -19,12 +19,13 @@ export class Fleet {
   constructor(
     readonly directory: string,
     private readonly peers: Readonly<Record<string, string>>,
+    private readonly program: string,
   ) {
     this.ids = Object.keys(peers)
   }
 
   start(id: string): void {
-    const program = compile('tools/nemesis/sqlite/server.ts', { rxraft: 'dist' })
+    const program = compile(this.program, { rxraft: 'dist' })
     const args = ['--no-warnings', program, id, this.directory, JSON.stringify(this.peers)]
     const child = this.#processes.add(id, startNode(args, WITH_CHANNEL))
     const server: Server = new Caller(child.process)

@@ -16,11 +16,33 @@ const CLIENTS = 48
 /** More commands than the log of a server keeps. */
 const LONG_ABSENCE = 500
 
+/** The servers of a test, and what happens to them. */
+export interface Scenario {
+  readonly program: string
+  /** Injects each fault at least once. May resolve with counts for the report. */
+  injectFaults(
+    fleet: Fleet,
+    workload: Workload,
+    random: () => number,
+    deadline: number,
+  ): Promise<object | void>
+  isTested(counts: Fleet['counts']): boolean
+}
+
+const KILLS: Scenario = {
+  program: 'tools/nemesis/sqlite/server.ts',
+  injectFaults,
+  isTested: ({ copies }) => copies > 0,
+}
+
 /** `npm run nemesis -- --sqlite`: kills servers with SQLite machines, and compares their databases with the results. */
-export async function sqliteNemesis({ minutes, sizes, seed, json }: Options): Promise<Verdict> {
+export async function sqliteNemesis(
+  { minutes, sizes, seed, json }: Options,
+  scenario = KILLS,
+): Promise<Verdict> {
   const verdicts: Verdict[] = []
   for (const size of sizes) {
-    const report = await runSqliteTest(size, seed, (minutes / sizes.length) * 60_000)
+    const report = await runSqliteTest(size, seed, (minutes / sizes.length) * 60_000, scenario)
     console.log(json ? JSON.stringify(report) : report)
     verdicts.push(report.verdict)
   }
@@ -29,7 +51,12 @@ export async function sqliteNemesis({ minutes, sizes, seed, json }: Options): Pr
 }
 
 /** Injects each fault at least once, however short the duration is. */
-export async function runSqliteTest(servers: number, seed: number, duration: number) {
+export async function runSqliteTest(
+  servers: number,
+  seed: number,
+  duration: number,
+  scenario = KILLS,
+) {
   const cleanup = new Cleanup()
   const directory = mkdtempSync(join(tmpdir(), 'rxraft-nemesis-'))
   cleanup.defer(() => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }))
@@ -37,6 +64,7 @@ export async function runSqliteTest(servers: number, seed: number, duration: num
   const fleet = new Fleet(
     directory,
     Object.fromEntries(ports.map((port, i) => ['abcde'[i]!, `127.0.0.1:${port}`])),
+    scenario.program,
   )
   cleanup.defer(() => void fleet.kill(...fleet.ids))
   const { ids, problems } = fleet
@@ -44,15 +72,17 @@ export async function runSqliteTest(servers: number, seed: number, duration: num
   const workload = new Workload(fleet, seeded(seed))
   for (const id of ids) fleet.start(id)
   const clients = Array.from({ length: CLIENTS }, (_, i) => workload.runClient(i).catch(record))
-  await injectFaults(fleet, workload, seeded(seed), performance.now() + duration).catch(record)
+  const own = await scenario
+    .injectFaults(fleet, workload, seeded(seed), performance.now() + duration)
+    .catch(record)
   workload.isRunning = false
   await Promise.all(clients)
   for (const id of ids) await workload.check(id).catch(record)
-  const counts = { ...fleet.counts, acknowledged: workload.acknowledged.size }
+  const counts = { ...fleet.counts, ...(own as object), acknowledged: workload.acknowledged.size }
   await fleet.kill(...ids)
   cleanup.run()
   const verdict: Verdict =
-    problems.length > 0 ? 'wrong' : counts.copies === 0 ? 'not tested' : 'clean'
+    problems.length > 0 ? 'wrong' : scenario.isTested(counts) ? 'clean' : 'not tested'
   return { servers, seed, verdict, ...counts, problems: [...new Set(problems)] }
 }
 

@@ -3,6 +3,8 @@ import type { WorkerConfig } from '../../harness/worker.ts'
 /** What a process of an application gets as its `mode`, in JSON. */
 export interface Settings {
   readonly rows: number
+  /** Puts the replica behind `rxraft/thread`. */
+  readonly inThread?: boolean
   /** The directory of the client of etcd. */
   readonly libraries?: string
   /** Leaves the election timeout at its default, so that a long step causes an election. */
