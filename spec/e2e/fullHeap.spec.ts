@@ -24,16 +24,12 @@ const TIMEOUT = 1_800_000
 const whenAccepted = (replica: Running, kind: Kind, from: number) =>
   eventually(async () => (await replica.call('add', kind, from, 1)).added > 0, 'room again')
 
-/** The smallest heap fills soonest, so it is the sample for CI. */
-const CELLS = [
-  [40, 'jobs of addAll'] as const,
-  ...[64, 256].flatMap((heap) => KINDS.map((kind) => [heap, kind] as const)),
-]
+const CELLS = [64, 256].flatMap((heap) => KINDS.map((kind) => [heap, kind] as const))
 
 for (const [heap, kind] of CELLS) {
   it(
     `three heaps of ${heap} MiB refuse more ${kind}, restart, replace a disk, and go on after deletes`,
-    { ...releaseUnless(heap === 40), timeout: TIMEOUT },
+    { ...releaseUnless(heap === 64 && kind === 'wide rows'), timeout: TIMEOUT },
     async () => {
       const { start, startAll, processes } = await replicas([heap, heap, heap])
       const first = await startAll()

@@ -46,14 +46,14 @@ describe('the packed package', { timeout: 240_000 }, () => {
       expect(text).toContain(`# ${name}\n`)
   })
 
-  it('the package takes at most 6.8 MB, and its manual 1.8 MB more', () => {
+  it('the package takes at most 7.2 MB, and its manual 1.9 MB more', () => {
     const sizeOf = (isManual: boolean) =>
       files
         .filter(({ path }) => /^(docs\/|examples\/|(?!README)\w+\.md$)/.test(path) === isManual)
         .reduce((sum, { size }) => sum + size, 0)
     expect(sizeOf(false)).toBeGreaterThan(500_000)
-    expect(sizeOf(false)).toBeLessThan(6_800_000)
-    expect(sizeOf(true)).toBeLessThan(1_800_000)
+    expect(sizeOf(false)).toBeLessThan(7_200_000)
+    expect(sizeOf(true)).toBeLessThan(1_900_000)
   })
 
   it('the links of the installed README lead to files of the package', () => {

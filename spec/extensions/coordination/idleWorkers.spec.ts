@@ -53,7 +53,7 @@ it('a watch of a client up to 0.7 hears only that all of a few workers may ask',
   for (const { grown$ } of watches) record(grown$)
   void queue.add(1)
   pass(400)
-  expect(watches.map((watch) => watch.read(1, 16))).toMatchObject([
+  expect(watches.map((watch) => watch.read(1))).toMatchObject([
     { items: [{ item: null }, { item: true }] },
     { items: [{ item: null }, { item: { isAmongFew: true } }, { item: { first: '' } }] },
   ])
