@@ -44,10 +44,10 @@ const REMEDIES: Readonly<Record<string, string>> = {
 }
 
 /** The thread has ended before it had a replica. An error of the module's own code stays as it is. */
-export function startError(url: string, cause: unknown): unknown {
+export function startError(url: string, cause: unknown): Error {
   if (cause === undefined)
     return new ConfigError('module', url, 'one that calls exposeReplica() of rxraft/thread')
   const remedy = REMEDIES[String(Reflect.get(Object(cause) as object, 'code'))]
-  if (remedy === undefined) return cause
+  if (remedy === undefined) return cause as Error
   return Object.assign(new ConfigError('module', url, `${remedy} (${messageOf(cause)})`), { cause })
 }

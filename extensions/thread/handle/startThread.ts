@@ -70,7 +70,7 @@ export async function startThread<M = AnyMachine>(
     onExit(worker, (thrown, code) => {
       wire.drain()
       const error = thrown && caller.errors.unpack(caller.errors.pack(thrown.error))
-      if (started === undefined) return reject(startError(url, error) as Error)
+      if (started === undefined) return reject(startError(url, error))
       const cause = error ?? new Error(`the thread of the node has exited with the code ${code}`)
       started.life.onExit(cause, thrown !== undefined)
     })

@@ -8,7 +8,8 @@ import { BLOCK_MS, HANDLED, HANG_MS } from './settings.ts'
 /** `npm run nemesis -- --threads`: blocks the applications of replicas in threads, lets them hang, and kills them. */
 export const threads: Scenario = {
   program: 'tools/nemesis/threads/server.ts',
-  async injectFaults(fleet, { acknowledged }, random, deadline) {
+  async injectFaults(fleet, workload, random, deadline) {
+    const { acknowledged } = workload
     const { ids, problems, ready } = fleet
     const read = (name: string): string => {
       const path = join(fleet.directory, name)
@@ -55,6 +56,8 @@ export const threads: Scenario = {
       await until('acknowledged commands', () => acknowledged.size >= target)
       await faults[i % faults.length]!()
     }
+    // A consumer takes one commit in each turn of its node, so it can lag while the clients run.
+    workload.isRunning = false
     const names = [...acknowledged.keys()]
     await until('the consumer', () => {
       const handled = new Set(read(HANDLED).split('\n'))
