@@ -90,6 +90,8 @@ export const EXCEPTIONS = {
   'adapters/storage/file/livenessFile.ts': ['setTimeout', 'setInterval'],
   // Other listeners answer in real time, and this timer must not keep the process alive.
   'adapters/client/serve/sharedSocket.ts': ['setTimeout'],
+  // Memory is real, and this timer must not keep the process alive.
+  'node/memory/memoryWatch.ts': ['performance', 'setTimeout'],
   // These files look for a real file in real time.
   'adapters/storage/file/log/logWriter.ts': ['performance'],
   'adapters/storage/missingLog.ts': ['performance'],
@@ -106,6 +108,7 @@ export const EXCEPTIONS = {
   'adapters/machine/sqlite/statements/clock.ts': ['Date'],
   'adapters/machine/sqlite/statements/commonDates.ts': ['Date'],
   'extensions/coordination/protocol.ts': ['Date'],
+  'extensions/coordination/newSchedule.ts': ['Date'],
   'extensions/coordination/client/clock.ts': ['Date'],
   'extensions/coordination/client/schedule.ts': ['Date'],
   'extensions/coordination/client/timetable.ts': ['Date'],

@@ -1,5 +1,4 @@
 import { BehaviorSubject, interval, map, of, timer } from 'rxjs'
-import type { ApplyContext } from 'rxraft'
 import { VirtualClock } from 'rxraft/testing'
 import { expect, it, onTestFinished } from 'vitest'
 import type { LimitUsage } from '../../extensions/admin/limitUsage.ts'
@@ -24,7 +23,7 @@ it.each([
   const clock = new VirtualClock()
   let state = store.initial
   const apply = (command: Command) =>
-    ([state] = store.apply(state, command, { index: state.index + 1, term: 1 } as ApplyContext))
+    ([state] = store.apply(state, command, { index: state.index + 1, term: 1 }))
   apply(['put', 'small', new Uint8Array(10), null])
   apply(['put', 'large', new Uint8Array(100_000), null])
   const starts: number[] = []
@@ -34,7 +33,7 @@ it.each([
     snapshot: () => (starts.push(clock.now()), timer(SNAPSHOT_MS, clock)),
   }
   const usage$ = new BehaviorSubject(usageAt(wasFull))
-  const running = compactNearLimit(node as never, usage$).subscribe()
+  const running = compactNearLimit(node, usage$).subscribe()
   onTestFinished(() => running.unsubscribe())
   for (const key of deleted) apply(['delete', key, null])
   const measured$ = interval(100, clock).pipe(map(() => usageAt(isFull)))

@@ -86,15 +86,15 @@ export class Admission<C> {
       if (isNext && this.#space.check(checked) === undefined) return checked
       const held$ = checked instanceof Delayed ? checked.command$ : of(this.#copy(checked, passage))
       const inTurn$ = waiting.inTurn(held$, passage.bytes ?? 0, passage.memory || 0)
-      return new Delayed(inTurn$.pipe(concatMap(this.#whenThereIsSpace)))
+      return new Delayed(inTurn$.pipe(concatMap((valid) => this.#whenThereIsSpace(valid))))
     } catch (error) {
       return new Delayed(throwError(() => error))
     }
   }
 
   /** Runs in the command's turn, so that later commands wait behind it. */
-  readonly #whenThereIsSpace = (command: C): Observable<C> =>
-    new Observable((subscriber) => {
+  #whenThereIsSpace(command: C): Observable<C> {
+    return new Observable((subscriber) => {
       const ask = (): void => {
         if (subscriber.closed) return
         try {
@@ -107,6 +107,7 @@ export class Admission<C> {
       }
       ask()
     })
+  }
 
   #check(command: C, passage: Passage<C>): C | Delayed<C> {
     const rules = this.machine.commandRules

@@ -206,7 +206,7 @@ async function* relayRates(
       values,
     }),
   )
-  if (rival === undefined) return yield ours!
+  if (rival === undefined) return void (yield ours!)
   const baseline = { name: rival.case, values: rival.values }
   yield summarize({ ...ours!, baseline, aim: { atLeast: RELAY_AIM } })
   yield rival
