@@ -12,7 +12,6 @@ import {
   type OperatorFunction,
 } from 'rxjs'
 import { guarded } from '../lib/boundary/operatorRows.ts'
-import { threadOf } from '../lib/boundary/thread.ts'
 import type { RaftNode, RoleStatus } from '../lib/types/node.ts'
 import type { Term } from '../lib/protocol/types.ts'
 
@@ -58,9 +57,14 @@ export function whileLeader<T>(
   return guarded('whileLeader', args as [Node, Work<T>], node.role$.pipe(duringTerms(once)))
 }
 
+/** The tools of a handle of `rxraft/thread` have no steps, so they ask the thread. */
+interface InThread {
+  readonly logApplied$?: Observable<unknown>
+}
+
 /** Emits once the present log is applied. A leader's log has every committed entry (§5.4.1). */
 export const logApplied = ({ status$, tools }: Node): Observable<unknown> =>
-  threadOf({ tools })?.stream('logApplied') ??
+  (tools as InThread | undefined)?.logApplied$ ??
   status$.pipe(
     take(1),
     switchMap(({ appliedIndex, lastIndex }) =>
@@ -70,7 +74,6 @@ export const logApplied = ({ status$, tools }: Node): Observable<unknown> =>
           tools.steps$.pipe(filter(({ state }) => state.appliedIndex >= lastIndex)),
     ),
     take(1),
-    map(() => true),
   )
 
 function duringTerms<T>(work: Work<T>): OperatorFunction<RoleStatus, T> {

@@ -44,4 +44,4 @@ export type {
   When,
 } from './protocol.ts'
 export type { CoordinationNode } from './server/node.ts'
-export { serveCoordination, serverOf, type CoordinationServer } from './server/serve.ts'
+export { serveCoordination, serverForThread, type CoordinationServer } from './server/serve.ts'

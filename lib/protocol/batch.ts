@@ -30,7 +30,7 @@ export interface Batch {
 }
 
 /** The most entries in a batch: the count takes 4 bytes on disk and in messages. */
-export const MAX_COUNT = 2 ** 32 - 1
+export const MAX_COUNT = 0xffff_ffff
 
 /** Bytes of the length before each payload. */
 export const LENGTH_BYTES = 4
@@ -47,7 +47,7 @@ export const noop = (index: Index, term: Term): Batch => ({
   bytes: new Uint8Array(LENGTH_BYTES),
 })
 
-const NOTHING = new Uint8Array(0)
+const NOTHING = /* @__PURE__ */ new Uint8Array(0)
 
 /** Skips `count` indexes. */
 export const skip = (index: Index, term: Term, count: number): Batch => ({

@@ -17,7 +17,6 @@ import type {
   NodeId,
   Position,
   ProtocolConfig,
-  Room,
   SnapshotMeta,
   Term,
 } from './types.ts'
@@ -64,7 +63,13 @@ export interface State extends Ballot {
   /** The application says that this server is short of memory or of disk space. */
   readonly isFull: boolean
   /** The latest report of each server that is short of memory (`room.ts`), oldest first. */
-  readonly rooms: readonly (Room & { readonly until: Millis })[]
+  readonly rooms: readonly {
+    readonly server: NodeId
+    readonly free: number
+    readonly applied: Index
+    readonly shortage: 'heap' | 'container' | 'reported' | undefined
+    readonly until: Millis
+  }[]
   /** Messages that break the protocol, counted since the start. */
   readonly invalidMessages: number
   readonly disk: DiskState

@@ -11,7 +11,7 @@ import { ByteReader } from './byteReader.ts'
 import type { FirstSnapshot } from './firstSnapshot.ts'
 import type { RestoredCluster, RestoredServers } from './types.ts'
 
-const CHUNK_BYTES = 256 * 1024
+const CHUNK_BYTES = 262_144
 /** All writes are durable by then, so a storage that does not complete does no harm. */
 const CLOSE_MS = 2_000
 

@@ -3,7 +3,7 @@ import ts from 'typescript'
 /** These helpers stay out of `rxraft/internal`, because they need Node.js or belong to an extension that imports it. */
 const HELPERS: Readonly<Record<string, string>> = {
   admin: 'adminForHandle',
-  coordination: 'checkCommand checkCoordination checkQuery namesIn serverOf',
+  coordination: 'checkCommand checkCoordination checkQuery namesIn serverForThread',
   replica: 'leaveInSteps replicaInMemory',
   'storage/file': 'claimDirectory ClaimedDirectory diskSpace Place SharedDirectory Space',
   'transport/tcp': 'certifiedId endings renewals',

@@ -128,7 +128,6 @@ function createError(
   details: readonly unknown[],
 ): RaftError | undefined {
   const [first, second, third] = details
-  if (code === 'over-limit' && first === 'no-space') return new NoSpace(message)
   switch (code) {
     case 'not-leader':
       return new NotLeader(typeof first === 'string' ? first : undefined, message)
@@ -136,6 +135,8 @@ function createError(
       return new Overloaded(message)
     case 'no-space':
       return new NoSpace()
+    case 'over-limit':
+      return first === 'no-space' ? new NoSpace(message) : undefined
     case 'command-failed':
       return new CommandFailed(Number(first), new Error(String(second)))
     case 'invalid-command':

@@ -12,7 +12,7 @@ export const SUBPROTOCOL = 'rxraft.1'
  * Bytes of the longest WebSocket message. Longer frames take several messages, so that nobody has to reserve
  * memory for a large message of an unknown client.
  */
-export const MESSAGE_BYTES = 64 * 1024
+export const MESSAGE_BYTES = 65_536
 
 /** Bytes of the longest message that is sent. The other end sees only whole ones: at 128 kbit/s, one a second. */
 const SENT_BYTES = 16 * 1024

@@ -204,7 +204,6 @@ const isResult = (value: unknown): value is Result =>
 /** By the stream of commits, which a node shares with its wrappers, such as that of `traced`. */
 const servers = new WeakMap<object, ReturnType<typeof serverInThread>>()
 
-/** For rxraft's own entry points: it may change in any release. */
 export function serverOf(node: CoordinationNode): ReturnType<typeof serverInThread> {
   const thread = threadOf(node)
   // What the server sees of a failure has not reached the application.
@@ -213,6 +212,9 @@ export function serverOf(node: CoordinationNode): ReturnType<typeof serverInThre
     servers.set(node.commits$, thread ? serverInThread(node, thread) : start())
   return servers.get(node.commits$)!
 }
+
+/** The server of a node, for `rxraft/thread`, which reaches its members by their names. It may change in any release. */
+export const serverForThread = (node: CoordinationNode): object => serverOf(node)
 
 /** What `serveCoordination` returns. */
 export interface CoordinationServer {

@@ -72,7 +72,7 @@ async function start(options: AnyOptions, { hasCodec }: Setup, supervisor: Super
     throw new ConfigError('codec', 'given once', 'the same for exposeReplica and for startThread')
   // The application's thread loads this entry point too, and needs neither of these.
   const { replica } = await import('rxraft/replica')
-  const { serverOf } = await import('rxraft/coordination')
+  const { serverForThread: serverOf } = await import('rxraft/coordination')
   const node: AnyReplica = await replica({ ...options, ...{ [SUPERVISOR]: supervisor } })
   return { node, serverOf }
 }

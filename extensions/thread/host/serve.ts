@@ -1,4 +1,4 @@
-import { defer, from, mergeMap, noop, Subject, type Observable } from 'rxjs'
+import { defer, from, map, mergeMap, noop, Subject, type Observable } from 'rxjs'
 import type { AdminOptions } from 'rxraft/admin'
 import type { CoordinationNode } from 'rxraft/coordination'
 import { boundaryOf } from '../../../lib/boundary/boundary.ts'
@@ -82,7 +82,7 @@ function readersOfSteps(replica: AnyReplica, node: AnyReplica) {
   const toAdmin$ = new Subject<readonly [key: number, bytes: Uint8Array]>()
   return {
     leaderChanges: () => leaderChanges(node),
-    logApplied: () => logApplied(node),
+    logApplied: () => logApplied(node).pipe(map(() => true)),
     metrics: (options: MetricsOptions) =>
       loading(import('rxraft/metrics'), ({ metrics }) => metrics(node, options)),
     admin: (key: number, options: AdminOptions) =>

@@ -1,15 +1,6 @@
-import * as clientErrors from '../../../adapters/client/protocol/errors.ts'
-import * as sqliteErrors from '../../../adapters/machine/sqlite/errors.ts'
-import { ListenError } from '../../../adapters/net/failure.ts'
-import { Unsupported } from '../../../adapters/runtime.ts'
-import * as codecErrors from '../../../lib/codec/errors.ts'
 import { encode } from '../../../lib/codec/encode.ts'
-import * as nodeErrors from '../../../lib/protocol/errors.ts'
-import * as backupErrors from '../../../lib/protocol/errors/backupErrors.ts'
-import { NotCaughtUp } from '../../../lib/protocol/reads.ts'
-import { SessionExpired } from '../../../lib/protocol/requests/sessions.ts'
 import { isInstance } from '../../../lib/protocol/support/values.ts'
-import { ConsumerBehind } from '../../../node/streams/consumerBehind.ts'
+import * as errorClasses from './errorClasses.ts'
 
 /** Whatever was thrown, as plain data. */
 export type Thrown =
@@ -24,10 +15,7 @@ interface ErrorClass {
 
 const knownClasses = (): unknown[] => [
   ...[Error, TypeError, RangeError, SyntaxError, ReferenceError, URIError, AggregateError],
-  ...[nodeErrors, backupErrors, codecErrors, sqliteErrors, clientErrors].flatMap((it): unknown[] =>
-    Object.values(it),
-  ),
-  ...[ConsumerBehind, ListenError, NotCaughtUp, SessionExpired, Unsupported],
+  ...Object.values(errorClasses),
 ]
 
 /** A cause can lead back to its error. */

@@ -4,7 +4,7 @@
  */
 
 /** The largest integer that a number holds exactly: 2^53 - 1. */
-export const MAX_INTEGER = Number.MAX_SAFE_INTEGER
+export const MAX_INTEGER = 0x1f_ffff_ffff_ffff
 
 const HIGH = 2 ** 32
 const MAX_HIGH = 2 ** 21

@@ -53,7 +53,9 @@ describe('the members', () => {
     const kinds = (it: object) =>
       Object.fromEntries(Object.entries(it).map(([key, member]) => [key, typeof member]))
     expect(kinds(node)).toEqual(kinds(replica))
-    expect(kinds(node.tools)).toEqual(kinds(replica.tools))
+    expect(kinds(node.tools)).toEqual(
+      kinds({ ...replica.tools, logApplied$: replica.tools.ending$ }),
+    )
     expectTypeOf(await node.apply(add(1))).toEqualTypeOf<number>()
     expectTypeOf(node).not.toHaveProperty('select')
   })

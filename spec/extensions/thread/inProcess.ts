@@ -1,6 +1,6 @@
 // Both sides of `rxraft/thread` in one thread, so that virtual time and the sources themselves can run them.
 import { noop } from 'rxjs'
-import { serverOf } from 'rxraft/coordination'
+import { serverForThread as serverOf } from 'rxraft/coordination'
 import { createHandle, type Handle } from '../../../extensions/thread/handle/createHandle.ts'
 import type { AnyReplica } from '../../../extensions/thread/host/calls.ts'
 import { serve, type Host } from '../../../extensions/thread/host/serve.ts'
