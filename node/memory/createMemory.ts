@@ -9,7 +9,7 @@ import type { MachineDriver } from '../machines/driver.ts'
 import type { Reporting } from '../notices/notices.ts'
 import { DataOfMachine } from './dataOfMachine.ts'
 import { gaugeOfProcess, SHARES_HOST, withContainer } from './gauge.ts'
-import { describeLargest } from './largest.ts'
+import { describeLargest, heldBytes } from './largest.ts'
 import { fullLevel, MemoryWatch } from './memoryWatch.ts'
 import { withSnapshotRoom } from './snapshotRoom.ts'
 import { reportRoom, withNotices } from './reportMemory.ts'
@@ -48,6 +48,11 @@ export function createMemory(
     if (SHARES_HOST in options) processes = Math.max(1, serversOf(members).length)
     return disk.isLoaded && snapshots.restoring === undefined ? appliedIndex : undefined
   }
+  const holdings = () => {
+    const { log } = core().state
+    const entries = { count: log.lastIndex - log.base.index, bytes: bytesAfter(log, 0) }
+    return { machine, driver, log: entries }
+  }
   const { maxMemory } = data.ownLimit ?? {}
   const limited =
     gauge && maxMemory ? withContainer(gauge, maxMemory / fullLevel(gauge.limits.heap)) : gauge
@@ -57,13 +62,13 @@ export function createMemory(
       withSnapshotRoom(limited, machine, () => driver.reducer?.view().state),
       {
         applied,
+        isCaughtUp: () => core().state.catchUp === 'done',
+        held: () => heldBytes(holdings()),
         canRefuse: (it) => data.canRefuse(it),
       },
     )
   const largest = ({ used }: MemoryUsage): string => {
-    const { log } = core().state
-    const entries = { count: log.lastIndex - log.base.index, bytes: bytesAfter(log, 0) }
-    const phrase = describeLargest({ machine, driver, log: entries }, used)
+    const phrase = describeLargest(holdings(), used)
     return phrase === undefined ? '' : `, and ${phrase}`
   }
   const isFull$ = new BehaviorSubject(false)

@@ -34,6 +34,15 @@ export function describeLargest(holdings: Holdings, used: number): string | unde
   }
 }
 
+/** An estimate of all that the node holds, or 0 for a state that it cannot read. */
+export function heldBytes(holdings: Holdings): number {
+  try {
+    return measure(holdings).bytes
+  } catch {
+    return 0
+  }
+}
+
 function measure({ machine, driver, log }: Holdings) {
   const facts = driver.facts()
   const state = driver.reducer && measureState(machine, driver.reducer.view().state)

@@ -1,12 +1,15 @@
 // Tells memory that stays above a level from a peak that passes.
-import type { Index, Millis } from '../../lib/protocol/types.ts'
+import type { Millis } from '../../lib/protocol/types.ts'
 
 /** What a collection of garbage has left. */
 export interface Alive {
   /** Of the level: from 1 on, the memory is above it. */
   readonly share: number
+  /** The part of `share` that the node's own data explains. */
+  readonly held: number
+  /** The heap is so close to its end that any growth counts. */
+  readonly isCritical: boolean
   readonly at: Millis
-  readonly applied: Index
 }
 
 export interface Mark {
@@ -16,18 +19,25 @@ export interface Mark {
 }
 
 export const BELOW: Mark = { isPassed: false }
+/** Since its start, nothing has shown that the server is below the level. */
+export const UNKNOWN: Mark = { isPassed: false }
 
 /** A peak ends within this time. */
 const PEAK_MS = 5000
-/** Memory that grows by this share of the level while commands are applied will not wait for that. */
+/** Memory that grows by this share of the level, because of the node's own data, will not wait for that. */
 const GROWTH = 0.01
+/** Estimates can be half the truth, and code takes memory too. */
+const MOSTLY = 1 / 4
 /** A passed mark holds down to this share of its level, so that it does not change with each write. */
 export const RELEASE = 0.97
 
 export function markAfter(mark: Mark, alive: Alive): Mark {
   if (mark.isPassed) return alive.share < RELEASE ? BELOW : mark
   if (alive.share < 1) return BELOW
+  // Otherwise each restart of a full server would let it grow a little more.
+  if (mark === UNKNOWN && alive.held >= MOSTLY) return { isPassed: true }
   const { above = alive } = mark
-  const hasGrown = alive.share >= above.share + GROWTH && alive.applied > above.applied
+  const isOwn = alive.isCritical || alive.held >= above.held + GROWTH / 4
+  const hasGrown = isOwn && alive.share >= above.share + GROWTH
   return { isPassed: hasGrown || alive.at >= above.at + PEAK_MS, above }
 }

@@ -2,17 +2,17 @@ import { defer, Observable, of, Subject, take } from 'rxjs'
 import type { Index, Millis } from '../../lib/protocol/types.ts'
 import type { MemoryUsage } from '../../lib/types/toolTypes.ts'
 import type { Gauge, Sizes, Usage } from './gauge.ts'
-import { BELOW, markAfter, RELEASE } from './mark.ts'
+import { BELOW, markAfter, RELEASE, UNKNOWN, type Mark } from './mark.ts'
 
-/** From this share of a limit on, a server warns. */
-const HIGH = 0.7
 /** V8 gives up about here. */
 export const LAST = 0.97
-/** What the commands under way and a restart need in a small heap: see docs/internals/memory.md. */
-const RESERVE = 9 * 2 ** 20
+const CRITICAL = 0.94
+/** V8 can end a smaller heap from 80 % on, even while it is idle: see docs/internals/memory.md. */
+const SMALL_HEAP = 96 * 2 ** 20
 
-/** The share of its limits from which a server is full. */
-export const fullLevel = (heap: number): number => Math.max(0.75, Math.min(0.9, 1 - RESERVE / heap))
+/** The shares of its limits from which a server warns, and is full. */
+const highLevel = (heap: number): number => (heap < SMALL_HEAP ? 0.65 : 0.7)
+export const fullLevel = (heap: number): number => (heap < SMALL_HEAP ? 0.75 : 0.9)
 
 /** Bytes a millisecond: more than commands can add. */
 const MAX_GROWTH = 200_000
@@ -21,6 +21,9 @@ const MAX_GROWTH = 200_000
 export interface Watched {
   /** `undefined` while the server restores its state, when a collection could only harm. */
   applied(): Index | undefined
+  isCaughtUp(): boolean
+  /** An estimate of the bytes of the state, the log and the sessions. */
+  held(): number
   /** Whether the gate could refuse the kind of data of which the state has these bytes. */
   canRefuse(bytes: number): boolean
 }
@@ -41,8 +44,8 @@ export class MemoryWatch {
   #latest: Reading
   /** The share of the limits at which this server is full. */
   #level: number
-  #high = BELOW
-  #full = BELOW
+  #high = UNKNOWN
+  #full = UNKNOWN
   /** The heap after the last collection, or else at the start. */
   #alive: { readonly heap: number; readonly applied: Index }
   #perEntry = 0
@@ -96,12 +99,18 @@ export class MemoryWatch {
     const young = applied === this.#alive.applied ? 0 : usage.young
     const share = this.#shareOf({ ...usage, heap: usage.heap + young })
     // What is alive is no more than this, so a low figure needs no collection.
-    if (share < HIGH * RELEASE) this.#high = BELOW
-    if (share < this.#level * RELEASE) this.#full = BELOW
+    const high = highLevel(this.gauge.limits.heap)
+    if (share < high * RELEASE) this.#high = this.#below(this.#high)
+    if (share < this.#level * RELEASE) this.#full = this.#below(this.#full)
     const isOver = share >= this.#level || this.#full.isPassed
-    const when = isOver ? 'eager' : share >= HIGH || this.#high.isPassed ? 'lazy' : undefined
+    const when = isOver ? 'eager' : share >= high || this.#high.isPassed ? 'lazy' : undefined
     if (when !== undefined && now() >= this.#due[when]) this.#collect(when, applied)
     return this.#emit(usage, isOver ? this.#latest.applied : applied, young)
+  }
+
+  /** A replay begins with little, which says nothing about its end. */
+  #below(mark: Mark): Mark {
+    return mark === UNKNOWN && !this.server.isCaughtUp() ? mark : BELOW
   }
 
   #collect(when: 'eager' | 'lazy', applied: Index): void {
@@ -129,9 +138,20 @@ export class MemoryWatch {
       const level = fullLevel(heap)
       this.#level = this.server.canRefuse((LAST - level) * heap) ? level : LAST
     }
-    const alive = (level: number) => ({ share: share / level, at: now(), applied })
-    this.#high = markAfter(this.#high, alive(HIGH))
-    this.#full = markAfter(this.#full, alive(this.#level))
+    const { size } = this.#reading(usage, applied)
+    const held = this.server.held() / size
+    const alive = (level: number) => ({
+      share: share / level,
+      held: held / level,
+      isCritical: share >= CRITICAL,
+      at: now(),
+    })
+    const after = (mark: Mark, level: number): Mark => {
+      const next = markAfter(mark, alive(level))
+      return next === BELOW ? this.#below(mark) : next
+    }
+    this.#high = after(this.#high, highLevel(this.gauge.limits.heap))
+    this.#full = after(this.#full, this.#level)
   }
 
   /** V8 ends a process that spends most of its time on collections. */

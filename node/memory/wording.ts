@@ -29,7 +29,7 @@ const useOf = ({ used, size, kind }: MemoryUsage): string =>
 
 export const highMessage = (usage: MemoryUsage, largest: string): string =>
   `this server is short of memory: ${useOf(usage)}${largest}. Delete data, or ${REMEDIES[usage.kind]}. ` +
-  'Declare your commands that add data with `grows: true`, or they can end all servers'
+  'Only commands with `grows: true` are refused in time, and others can end all servers'
 
 export const fullMessage = (usage: MemoryUsage, largest: string): string =>
   `this server is full: ${useOf(usage)}${largest}. The cluster refuses new jobs, schedules, shared values and commands with \`grows\`. ` +

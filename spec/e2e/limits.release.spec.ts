@@ -90,7 +90,7 @@ test(
     expect(error).toMatchObject({ kind: 'over-limit', outcome: 'none' })
     const { memory } = await limitsOf(server)
     expect(memory).toMatchObject({ kind: 'heap', isFull: true })
-    expect(memory.limit).toBeGreaterThan(0.8 * 64 * 2 ** 20)
+    expect(memory.limit).toBeGreaterThan(0.7 * 64 * 2 ** 20)
     expect(server.output()).toMatch(/a is near its limit .* the largest is the store, with .* keys/)
 
     const paths = ['/healthz', '/readyz', '/metrics', '/kv?prefix=large/', '/kv?limit=1000']

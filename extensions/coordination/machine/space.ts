@@ -59,16 +59,17 @@ export function grows(tables: Tables, command: Command): boolean {
   )
 }
 
-/** Version 0.2 sends neither its process nor the time, and a refusal would end its schedule or its worker. */
-const isOldStream = (command: Command): boolean =>
-  ['schedule', 'fire', 'work'].includes(command.type) && !('process' in command || 'at' in command)
+/** Code bounds the number of workers and cron jobs, and a refusal would only leave them waiting. It would end a schedule of version 0.2. */
+const isForStream = (command: Command): boolean =>
+  ['schedule', 'work', 'listen'].includes(command.type) ||
+  (command.type === 'fire' && !('process' in command || 'at' in command))
 
 const bytesOf = ({ value, key = '', once = '', trace = '' }: NewJob): number =>
   2 * ROW_BYTES + value.length + 2 * (key.length + once.length) + trace.length
 
 /** About the memory that a command adds, or 0 if a full server lets it pass. */
 export function addedBy(tables: Tables, command: Command): number {
-  if (!grows(tables, command) || isOldStream(command)) return 0
+  if (!grows(tables, command) || isForStream(command)) return 0
   if (command.type === 'add') return command.jobs.reduce((sum, job) => sum + bytesOf(job), 0)
   if (command.type === 'setSchedule' || command.type === 'setBoundedSchedule')
     return costOf({ ...command, name: command.schedule })

@@ -52,7 +52,8 @@ export class Delayed<C> {
 /** The gate of all commands: decides which enter the log, when, and in what form. */
 export class Admission<C> {
   readonly waiting: WaitingCommands
-  readonly #space: SpaceCheck
+  /** A machine that nothing can fill has none, and pays nothing. */
+  readonly #space: SpaceCheck | undefined
   /** For each schema that has answered, whether it has always done so at once. */
   readonly #isPrompt = new Map<CommandRule, boolean>()
 
@@ -61,7 +62,9 @@ export class Admission<C> {
     private readonly context: AdmissionContext<C>,
   ) {
     this.waiting = new WaitingCommands(context.settings)
-    this.#space = new SpaceCheck(context)
+    const { growth, commandRules } = machine
+    if (growth !== undefined || commandRules === 'unknown' || context.memory.data.declares)
+      this.#space = new SpaceCheck(context)
     context.core.ending$.subscribe(() => this.waiting.stop(context.core.failure))
   }
 
@@ -83,7 +86,7 @@ export class Admission<C> {
       if (!waiting.isEmpty) waiting.checkRoom()
       const checked = this.#checkPeers(this.#check(command, passage), passage, awaitsLeader)
       const isNext = waiting.isEmpty && !(checked instanceof Delayed)
-      if (isNext && this.#space.check(checked) === undefined) return checked
+      if (isNext && this.#space?.check(checked) === undefined) return checked
       const held$ = checked instanceof Delayed ? checked.command$ : of(this.#copy(checked, passage))
       const inTurn$ = waiting.inTurn(held$, passage.bytes ?? 0, passage.memory || 0)
       return new Delayed(inTurn$.pipe(concatMap((valid) => this.#whenThereIsSpace(valid))))
@@ -98,7 +101,7 @@ export class Admission<C> {
       const ask = (): void => {
         if (subscriber.closed) return
         try {
-          const signal$ = this.#space.check(command)
+          const signal$ = this.#space?.check(command)
           if (signal$ === undefined) return (subscriber.next(command), subscriber.complete())
           this.waiting.holdFirst(signal$, (error) => (error ? subscriber.error(error) : ask()))
         } catch (error) {

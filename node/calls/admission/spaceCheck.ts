@@ -16,7 +16,9 @@ import { answersStaleReads } from '../../../lib/protocol/reads.ts'
 import { roomsOfVoters } from '../../../lib/protocol/room.ts'
 import { isVoter, type State } from '../../../lib/protocol/state.ts'
 import type { Millis, Room } from '../../../lib/protocol/types.ts'
+import { isStateless } from '../../../lib/protocol/witnesses.ts'
 import type { DataOfMachine } from '../../memory/dataOfMachine.ts'
+import { LearnedCost } from '../../memory/learnedCost.ts'
 import { LAST, type MemoryWatch } from '../../memory/memoryWatch.ts'
 import { whyRefused } from '../../memory/wording.ts'
 
@@ -30,7 +32,7 @@ export interface SpaceContext {
   }
   readonly settings: { readonly scheduler: SchedulerLike }
   readonly memory: {
-    readonly data: Pick<DataOfMachine, 'declaredBy' | 'addedBy' | 'ownLimit'>
+    readonly data: Pick<DataOfMachine, 'declares' | 'declaredBy' | 'addedBy' | 'ownLimit'>
     readonly watch: Watch | undefined
   }
 }
@@ -56,6 +58,7 @@ export class SpaceCheck {
   /** What has passed since all voters were measured. */
   #charged = 0
   #isMeasured = false
+  readonly #declared = new LearnedCost()
 
   constructor(private readonly context: SpaceContext) {}
 
@@ -77,11 +80,13 @@ export class SpaceCheck {
     }
     if (watch === undefined) return undefined
     const room = rooms.reduce((least, it) => Math.min(least, it.free), watch.latest.room)
-    const cost = Math.max(bytes, watch.latest.perEntry)
+    const learned = declared > 0 ? this.#declared.each(watch.latest, creditOf(room)) : 0
+    const cost = Math.max(bytes, learned, watch.latest.perEntry)
     if (!this.#isMeasured && this.#charged + cost > creditOf(room))
       return this.#unlessStopped(this.#measure(watch, bytes))
     this.#isMeasured = false
     this.#charged += cost
+    if (declared > 0) this.#declared.count()
     return undefined
   }
 
@@ -89,14 +94,18 @@ export class SpaceCheck {
     return this.context.memory.data.ownLimit?.refusal(why[0]) ?? new NoSpace(whyRefused(...why))
   }
 
-  /** This server's own watch knows sooner than its state. */
+  /** This server knows about itself before its own report is in its state. */
   #rooms(): readonly Room[] {
     const { core, memory, settings } = this.context
     const { state } = core
     const rooms = state.rooms.length === 0 ? NONE : roomsOfVoters(state, settings.scheduler.now())
     const own = memory.watch?.latest
-    if (own?.isFull !== true || !isVoter(state, state.config.id)) return rooms
-    return [{ server: state.config.id, free: 0, applied: 0, shortage: own.kind }]
+    const shortage = own?.isFull === true ? own.kind : state.isFull && 'reported'
+    if (!shortage || !isVoter(state, state.config.id) || isStateless(state)) return rooms
+    return [
+      { server: state.config.id, free: own?.room ?? Infinity, applied: 0, shortage },
+      ...rooms,
+    ]
   }
 
   #unlessStopped(signal$: Observable<unknown>): Observable<unknown> {
@@ -112,7 +121,9 @@ export class SpaceCheck {
     return this.#settled().pipe(
       concatMap(() => this.#peersMeasured()),
       concatMap(() => watch.measure(bytes)),
-      map(({ used, size, kind }) => {
+      map((reading) => {
+        const { used, size, kind } = reading
+        this.#declared.learn(reading)
         if (bytes > LEAST_CREDIT && used + bytes > LAST * size)
           throw this.#refusal(core.state.config.id, kind, bytes)
         this.#charged = 0

@@ -10,6 +10,8 @@ interface Moment {
   readonly garbage?: number
   readonly young?: number
   readonly buffers?: number
+  /** The node's own data. */
+  readonly held?: number
   readonly applied?: number | undefined
 }
 
@@ -36,6 +38,8 @@ function watching(at: (second: number) => Moment, canRefuse = true) {
   }
   const watch = new MemoryWatch(gauge, {
     applied: () => now().applied,
+    isCaughtUp: () => true,
+    held: () => (now().held ?? 0) * MIB,
     canRefuse: () => canRefuse,
   })
   const readings: (Reading & { readonly second: number })[] = []
@@ -51,7 +55,11 @@ it.each<[string, (second: number) => Moment, 'calm' | 'high' | 'full']>([
   ['a small state', () => ({ alive: 30, garbage: 30 }), 'calm'],
   ['garbage up to the limit', () => ({ alive: 60, garbage: 35 }), 'calm'],
   ['a peak of 3 s', (s) => ({ alive: s > 2 && s < 5 ? 93 : 40, applied: busy(s) }), 'calm'],
-  ['a slope without commands', (s) => ({ alive: s < 4 ? 70 + 6 * s : 40 }), 'calm'],
+  [
+    'a slope of the application, beside writes',
+    (s) => ({ alive: s < 4 ? 70 + 6 * s : 40, held: 1, applied: busy(s) }),
+    'calm',
+  ],
   ['a restore', () => ({ alive: 95, applied: undefined }), 'calm'],
   ['a steady 89 %', (s) => ({ alive: 89, garbage: 8, applied: busy(s) }), 'high'],
   ['a steady 91 %', () => ({ alive: 91 }), 'full'],
@@ -71,10 +79,16 @@ it('a server with room asks for no collection, and looks once a second', async (
 })
 
 it('a state that commands fill is high and then full, without a wait for a peak to pass', async () => {
-  const { readings, pass } = watching((s) => ({ alive: 60 + 5 * s, applied: busy(s) }))
+  const { readings, pass } = watching((s) => ({ alive: 60 + 5 * s, held: 5 * s, applied: busy(s) }))
   await pass(8)
   expect(readings.find((it) => it.isHigh)).toMatchObject({ isFull: false, kind: 'heap' })
   expect(readings.find((it) => it.isFull)!.used / MIB).toBeLessThan(93)
+})
+
+it('a server that starts with a full state is full at once', async () => {
+  const { watch, pass } = watching(() => ({ alive: 91, held: 50 }))
+  await pass(0.1)
+  expect(watch.latest.isFull).toBe(true)
 })
 
 it('a full server has room within two seconds of a delete, but not at the limit itself', async () => {

@@ -124,6 +124,14 @@ describe('while the application of a voter reports that it is full', () => {
   })
 })
 
+it('a server that starts with `full$` refuses its first command', async () => {
+  const node = raft({ id: 'a', machine: counter, full$: of(true), log: false })
+  const running = node.connect()
+  onTestFinished(() => running.unsubscribe())
+  await node.ready()
+  await expect(node.apply({ type: 'put' })).rejects.toMatchObject(refusalOf('a'))
+})
+
 it('the servers of `sameHost` share their container', async () => {
   pretendHeap(() => 1)
   const container = vi.spyOn(process, 'constrainedMemory').mockReturnValue(300 * 2 ** 20)
@@ -156,7 +164,7 @@ describe('a server whose heap fills', () => {
     const fill = () =>
       eventually(async () => {
         heap.own = Math.max(90, heap.own + 1)
-        await node.apply({ type: 'remove' })
+        await node.apply({ type: 'remove', forTheLog: 'x'.repeat(500_000) } as { type: 'remove' })
         return node.tools.memory()!.isFull
       })
     return { node, heap, fill }
@@ -183,6 +191,7 @@ describe('a server whose heap fills', () => {
       await expect(call(), name).rejects.toMatchObject(refusalOf('a'))
     await mails.setSchedule('old', HOURLY, 'x')
     await flag.set('less')
+    await firstValueFrom(coordinator.schedule('new', '* * * * * *').run(() => {}))
     await lastValueFrom(mails.work(() => 'sent').pipe(take(2)))
     expect(await mails.deleteSchedule('old')).toBe(true)
     heap.own = 50
@@ -223,6 +232,15 @@ describe('a server whose heap fills', () => {
     expect(70 + 0.02 * applied.length).toBeGreaterThan(90)
     expect(70 + 0.02 * applied.length).toBeLessThan(94)
     expect(results.at(-1)).toMatchObject({ reason: refusalOf('a') })
+  })
+
+  it('lets no burst of small commands into the log whose handlers make much data', async () => {
+    const { node, heap } = await server(0.5)
+    const puts = Array.from({ length: 1000 }, () =>
+      node.apply({ type: 'put' }, { timeout: 45_000 }),
+    )
+    expect((await Promise.allSettled(puts)).at(-1)).toMatchObject({ reason: refusalOf('a') })
+    expect(heap.own + 0.5 * heap.puts).toBeLessThan(96)
   })
 
   it('refuses one command that would not fit, while smaller ones pass', async () => {
