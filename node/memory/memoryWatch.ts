@@ -80,13 +80,13 @@ export class MemoryWatch {
     return () => clearTimeout(timer)
   })
 
-  /** Emits at once if `bytes` more would fit beside the garbage, and otherwise after a collection. */
+  /** Emits at once if `bytes` more would fit beside the garbage, and otherwise after the next collection. */
   measure(bytes: number): Observable<Reading> {
     return defer(() => {
       const reading = this.#look()
       const applied = this.server.applied()
       if (reading.room >= bytes || applied === undefined) return of(reading)
-      if (this.#due.eager !== Infinity) this.#collect('eager', applied)
+      if (now() >= this.#due.eager) this.#collect('eager', applied)
       return this.#collected$.pipe(take(1))
     })
   }
@@ -103,7 +103,8 @@ export class MemoryWatch {
     if (share < high * RELEASE) this.#high = this.#below(this.#high)
     if (share < this.#level * RELEASE) this.#full = this.#below(this.#full)
     const isOver = share >= this.#level || this.#full.isPassed
-    const when = isOver ? 'eager' : share >= high || this.#high.isPassed ? 'lazy' : undefined
+    const isWanted = isOver || this.#collected$.observed
+    const when = isWanted ? 'eager' : share >= high || this.#high.isPassed ? 'lazy' : undefined
     if (when !== undefined && now() >= this.#due[when]) this.#collect(when, applied)
     return this.#emit(usage, isOver ? this.#latest.applied : applied, young)
   }
@@ -157,7 +158,7 @@ export class MemoryWatch {
   /** V8 ends a process that spends most of its time on collections. */
   #restAfter(when: 'eager' | 'lazy', took: Millis): Millis {
     if (when === 'lazy') return this.#high.isPassed ? 60_000 : 0
-    return this.#full.isPassed ? Math.max(1000, 4 * took) : 3 * took
+    return this.#full.isPassed ? Math.max(1000, 4 * took) : Math.max(100, 3 * took)
   }
 
   #shareOf({ heap, container }: Sizes): number {

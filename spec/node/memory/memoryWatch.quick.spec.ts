@@ -1,3 +1,4 @@
+import { repeat } from 'rxjs'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import type { Gauge } from '../../../node/memory/gauge.ts'
 import { MemoryWatch, type Reading } from '../../../node/memory/memoryWatch.ts'
@@ -120,6 +121,18 @@ it('a measurement waits for a collection only if the garbage is in the way', asy
   expect(rooms).toEqual([30])
   await pass(1)
   expect(rooms).toEqual([30, 50])
+})
+
+it('measurements without a pause leave the program most of its time', async () => {
+  const { watch, pass, collections } = watching(() => ({ alive: 89 }))
+  const asking = watch
+    .measure(5 * MIB)
+    .pipe(repeat())
+    .subscribe()
+  await pass(2)
+  asking.unsubscribe()
+  expect(collections.eager).toBeGreaterThan(5)
+  expect(50 * collections.eager).toBeLessThan(600)
 })
 
 it('a watch leaves no timer behind', async () => {
