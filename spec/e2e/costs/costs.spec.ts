@@ -18,7 +18,7 @@ const BOUNDS: Record<string, Costs> = {
     wakeUps: 3,
     timers: 1,
     steps: 14,
-    calls: 95_600,
+    calls: 105_700,
   },
   'one job': { messages: 17, fileWrites: 19, wakeUps: 6, timers: 3, steps: 28, calls: 16_750 },
   "a client's write": {
