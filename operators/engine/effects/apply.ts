@@ -19,15 +19,21 @@ const MAX_APPLY_MS = 10
  * apply    --s-------u---
  * ```
  *
- * `restAfter` gets the time that a slice took, and returns the pause before the next one.
- *
  * Completes with the steps. Errors if `applyBatch` throws, which stops the node. An error of the application's own
  * `apply` is a result, and does not.
  */
 export function apply(
   applyBatch: (batch: Batch) => AppliedBatch,
   scheduler: SchedulerLike = monotonicScheduler,
-  restAfter: (took: Millis) => Millis = () => 0,
+): OperatorFunction<Step, Event> {
+  return applyWithRests(applyBatch, () => 0, scheduler)
+}
+
+/** Like `apply`. `restAfter` gets the time that a slice took, and returns the pause before the next one. */
+export function applyWithRests(
+  applyBatch: (batch: Batch) => AppliedBatch,
+  restAfter: (took: Millis) => Millis,
+  scheduler: SchedulerLike = monotonicScheduler,
 ): OperatorFunction<Step, Event> {
   return (steps) =>
     new Observable<Event>((subscriber) => {

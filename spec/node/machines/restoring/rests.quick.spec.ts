@@ -5,7 +5,7 @@ import type { Batch } from '../../../../lib/protocol/batch.ts'
 import type { Event } from '../../../../lib/protocol/events.ts'
 import type { Step } from '../../../../lib/protocol/turn.ts'
 import { frugalRestore, restAfter } from '../../../../node/machines/restoring/frugalRestore.ts'
-import { apply } from '../../../../operators/engine/effects/apply.ts'
+import { applyWithRests } from '../../../../operators/engine/effects/apply.ts'
 
 /** Each slice of work takes 30 ms. */
 function scene(lasting: number) {
@@ -52,7 +52,7 @@ it.each(RESTS)('with %i of 100 bytes in use, a replay rests %i ms after a slice'
   const times: number[] = []
   NEVER.pipe(
     startWith({ committed } as Step),
-    apply(applyBatch, scheduler, (took) => restAfter(heap, took)),
+    applyWithRests(applyBatch, (took) => restAfter(heap, took), scheduler),
   ).subscribe(() => times.push(clock.now()))
   clock.runUntil(100)
   expect(times).toEqual([0, rest])
