@@ -35,7 +35,9 @@ it.for([64, 256])(
     let count = 0
     await expect(async () => {
       for (; ; count += STEP) await put(count)
-    }).rejects.toMatchObject({ kind: 'over-limit', outcome: 'none' })
+    }).rejects.toMatchObject({ kind: 'over-limit' })
+    // After an election, the outcome of a put that was under way is unknown.
+    await expect(put(count)).rejects.toMatchObject({ kind: 'over-limit', outcome: 'none' })
     expect(first.map((it) => it.isRunning)).toEqual([true, true, true])
 
     await Promise.all(servers.ids.map((id) => servers.stop(id, 'SIGKILL')))
