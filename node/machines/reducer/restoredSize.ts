@@ -2,9 +2,7 @@
 import { PIECE_BYTES } from '../../../lib/codec/statePieces.ts'
 import { isTable, type MarkedTable } from '../../../lib/protocol/support/tableMark.ts'
 import { isInstance } from '../../../lib/protocol/support/values.ts'
-import { pairOf } from '../../../lib/table/indexes.ts'
 import { fieldsOf } from '../../../lib/table/indexNames.ts'
-import type { TreeKey } from '../../../lib/table/keys.ts'
 import { leavesOf, type Composed } from '../manifests/leaves.ts'
 import { partsOf, sampleOf, type Entry } from './containerParts.ts'
 import { describePath } from './tablePaths.ts'
@@ -191,7 +189,7 @@ class Walk {
 
   *#rows(table: MarkedTable, rows: Iterable<Entry>, weightAt: (i: number) => number): Steps {
     const outer = [this.#piece, this.#isInTable] as const
-    const indexes = table.indexes.map(fieldsOf)
+    const indexes = table.indexes.map((name) => [fieldsOf(name)].flat())
     this.#isInTable = true
     let bytes = Infinity
     let i = 0
@@ -199,7 +197,7 @@ class Walk {
       if (bytes >= PIECE_BYTES) [this.#piece, bytes] = [new Map<object, number>(), 0]
       const weight = weightAt(i++)
       for (const fields of indexes)
-        if (pairOf(fields, row[0] as TreeKey, row[1])) this.restored += weight * BYTES.index
+        if (fields.every((field) => hasValue(row[1], field))) this.restored += weight * BYTES.index
       bytes += (yield* this.#entries([row], true, () => weight)) - BYTES.slot
       if (i % VISITS_PER_STEP === 0) yield
     }
@@ -207,6 +205,10 @@ class Walk {
     return BYTES.slot
   }
 }
+
+/** Runs no getter. */
+const hasValue = (row: unknown, field: string): boolean =>
+  (Object.getOwnPropertyDescriptor(Object(row), field)?.value ?? undefined) !== undefined
 
 const stepOf = (key: unknown): string | number =>
   typeof key === 'number' ? key : typeof key === 'string' ? key.slice(0, 100) : '…'
