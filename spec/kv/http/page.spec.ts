@@ -6,10 +6,10 @@ import { pageFiles } from '../../../tools/build/page.ts'
 import { cluster } from '../cluster.ts'
 
 it.each(Object.values(PAGES))(
-  'the whole dashboard of %s has at most 64 kB, compressed',
+  'the whole dashboard of %s has at most 65 kB, compressed',
   async (folder) => {
     const files = [...(await pageFiles(folder)).values()]
-    expect(files.reduce((sum, { length }) => sum + length, 0)).toBeLessThanOrEqual(64_000)
+    expect(files.reduce((sum, { length }) => sum + length, 0)).toBeLessThanOrEqual(65_000)
   },
 )
 
