@@ -10,6 +10,7 @@ describe('the command line of the nemesis', () => {
       seed: 1,
       only: kinds,
       sqlite: false,
+      threads: false,
       loopback: false,
       json: false,
     })
@@ -23,6 +24,7 @@ describe('the command line of the nemesis', () => {
       seed: 7,
       only: ['kill', 'cut'],
       sqlite: false,
+      threads: false,
       loopback: false,
       json: true,
     })
