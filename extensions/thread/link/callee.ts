@@ -8,7 +8,7 @@ import { ITEM, Outbox, readItems, type ItemCode } from './items.ts'
 import { weightOf, type CalleeWire } from './wire.ts'
 
 /** With so many bytes that the application has not received, the node waits for it. */
-export const MAX_UNRECEIVED = 64 * 2 ** 20
+const MAX_UNRECEIVED = 64 * 2 ** 20
 
 /** A query can fail for its result. A command has taken effect by then, so its result crosses as far as it can. */
 const QUERIES = new Set(['node.query', 'liveQuery'])

@@ -5,6 +5,8 @@ export { ListenError } from '../../../adapters/net/failure.ts'
 export { Unsupported } from '../../../adapters/runtime.ts'
 export * from '../../../lib/codec/errors.ts'
 export * from '../../../lib/protocol/errors.ts'
+// Two of these modules have this function.
+export { messageOf } from '../../../lib/protocol/errors.ts'
 export * from '../../../lib/protocol/errors/backupErrors.ts'
 export { NotCaughtUp } from '../../../lib/protocol/reads.ts'
 export { SessionExpired } from '../../../lib/protocol/requests/sessions.ts'

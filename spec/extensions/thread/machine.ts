@@ -5,7 +5,7 @@ export class Refused extends Error {
   readonly reasons = ['no']
 }
 
-export const list = defineMachine({
+const list = defineMachine({
   initial: [] as readonly unknown[],
   commands: {
     add: (items, { item }: { item: unknown }) => [[...items, item], items.length + 1],
