@@ -44,9 +44,9 @@ export function createMemory(
   const gauge = options.scheduler === undefined ? gaugeOfProcess(() => processes) : undefined
   const data = new DataOfMachine(machine, driver)
   const applied = () => {
-    const { disk, snapshots, appliedIndex, members } = core().state
+    const { snapshots, appliedIndex, catchUp, members } = core().state
     if (SHARES_HOST in options) processes = Math.max(1, serversOf(members).length)
-    return disk.isLoaded && snapshots.restoring === undefined ? appliedIndex : undefined
+    return catchUp === 'done' && snapshots.restoring === undefined ? appliedIndex : undefined
   }
   const holdings = () => {
     const { log } = core().state
@@ -62,7 +62,6 @@ export function createMemory(
       withSnapshotRoom(limited, machine, () => driver.reducer?.view().state),
       {
         applied,
-        isCaughtUp: () => core().state.catchUp === 'done',
         held: () => heldBytes(holdings()),
         canRefuse: (it) => data.canRefuse(it),
       },

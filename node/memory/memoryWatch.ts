@@ -2,7 +2,7 @@ import { defer, Observable, of, Subject, take } from 'rxjs'
 import type { Index, Millis } from '../../lib/protocol/types.ts'
 import type { MemoryUsage } from '../../lib/types/toolTypes.ts'
 import type { Gauge, Sizes, Usage } from './gauge.ts'
-import { BELOW, markAfter, RELEASE, UNKNOWN, type Mark } from './mark.ts'
+import { BELOW, markAfter, RELEASE, UNKNOWN } from './mark.ts'
 
 /** V8 gives up about here. */
 export const LAST = 0.97
@@ -19,9 +19,8 @@ const MAX_GROWTH = 200_000
 
 /** What the watch asks its server. */
 export interface Watched {
-  /** `undefined` while the server restores its state, when a collection could only harm. */
+  /** `undefined` while the server restores its state or replays its log, when a collection could only harm. */
   applied(): Index | undefined
-  isCaughtUp(): boolean
   /** An estimate of the bytes of the state, the log and the sessions. */
   held(): number
   /** Whether the gate could refuse the kind of data of which the state has these bytes. */
@@ -100,18 +99,13 @@ export class MemoryWatch {
     const share = this.#shareOf({ ...usage, heap: usage.heap + young })
     // What is alive is no more than this, so a low figure needs no collection.
     const high = highLevel(this.gauge.limits.heap)
-    if (share < high * RELEASE) this.#high = this.#below(this.#high)
-    if (share < this.#level * RELEASE) this.#full = this.#below(this.#full)
+    if (share < high * RELEASE) this.#high = BELOW
+    if (share < this.#level * RELEASE) this.#full = BELOW
     const isOver = share >= this.#level || this.#full.isPassed
     const isWanted = isOver || this.#collected$.observed
     const when = isWanted ? 'eager' : share >= high || this.#high.isPassed ? 'lazy' : undefined
     if (when !== undefined && now() >= this.#due[when]) this.#collect(when, applied)
     return this.#emit(usage, isOver ? this.#latest.applied : applied, young)
-  }
-
-  /** A replay begins with little, which says nothing about its end. */
-  #below(mark: Mark): Mark {
-    return mark === UNKNOWN && !this.server.isCaughtUp() ? mark : BELOW
   }
 
   #collect(when: 'eager' | 'lazy', applied: Index): void {
@@ -147,12 +141,8 @@ export class MemoryWatch {
       isCritical: share >= CRITICAL,
       at: now(),
     })
-    const after = (mark: Mark, level: number): Mark => {
-      const next = markAfter(mark, alive(level))
-      return next === BELOW ? this.#below(mark) : next
-    }
-    this.#high = after(this.#high, highLevel(this.gauge.limits.heap))
-    this.#full = after(this.#full, this.#level)
+    this.#high = markAfter(this.#high, alive(highLevel(this.gauge.limits.heap)))
+    this.#full = markAfter(this.#full, alive(this.#level))
   }
 
   /** V8 ends a process that spends most of its time on collections. */

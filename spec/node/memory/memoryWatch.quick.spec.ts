@@ -39,7 +39,6 @@ function watching(at: (second: number) => Moment, canRefuse = true) {
   }
   const watch = new MemoryWatch(gauge, {
     applied: () => now().applied,
-    isCaughtUp: () => true,
     held: () => (now().held ?? 0) * MIB,
     canRefuse: () => canRefuse,
   })
