@@ -35,7 +35,8 @@ function alive(): number {
 const ROW_BYTES = 400
 const row = (id: number) => ({ id, email: `${crypto.randomUUID()}@example.com`, state: 'open' })
 
-for (let left = bytes - alive(); left > 0; left = bytes - alive()) {
+// Smaller steps would be little but collections, for which V8 ends a process.
+for (let left = bytes - alive(); left > bytes / 100; left = bytes - alive()) {
   for (let done = 0; done < left; done += 100 * ROW_BYTES)
     await node.apply({ type: 'insert', added: Array.from({ length: 100 }, (_, i) => row(i)) })
 }
