@@ -1,5 +1,6 @@
 // The only code that asks V8 what a server's memory holds.
 import { containerBytes, heapLimit } from '../../lib/support/memory.ts'
+import { collectSoon, type Collector } from './collect.ts'
 
 /** Bytes of JavaScript's heap, and of the whole process with its buffers. */
 export interface Sizes {
@@ -40,7 +41,16 @@ export function gaugeOfProcess(processes = () => 1): Gauge | undefined {
       return whole / processes()
     },
   }
-  return {
+  const collector: Collector = {
+    next: nextCollection,
+    young: () => gauge.read().young,
+    isTight() {
+      const { heap, young } = gauge.read()
+      const space = v8.getHeapSpaceStatistics().find((it) => it.space_name === 'new_space')
+      return heap + young + (space?.space_available_size ?? 0) > limits.heap
+    },
+  }
+  const gauge: Gauge = {
     limits,
     read() {
       let [heap, young, reserved] = [0, 0, NATIVE_BYTES]
@@ -57,8 +67,9 @@ export function gaugeOfProcess(processes = () => 1): Gauge | undefined {
       const total = isNear ? Math.min(estimate, process.memoryUsage.rss()) : estimate
       return { heap, young, buffers, container: total }
     },
-    collect,
+    collect: (when) => (when === 'eager' ? collectSoon(collector) : nextCollection(when)),
   }
+  return gauge
 }
 
 /** Counts only heap and buffers as the container, which then has this size. */
@@ -72,7 +83,7 @@ export const withContainer = (gauge: Gauge, size: number): Gauge => ({
 })
 
 /** Collects in small steps. `gc()` would stop a server with a large heap for long enough to cause an election. */
-function collect(when: 'eager' | 'lazy'): Promise<unknown> {
+function nextCollection(when: 'eager' | 'lazy'): Promise<unknown> {
   // Node.js warns that the function is experimental, which an operator cannot act on.
   const emitWarning: unknown = Reflect.get(process, 'emitWarning')
   process.emitWarning = () => undefined

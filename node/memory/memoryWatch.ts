@@ -94,8 +94,10 @@ export class MemoryWatch {
     const usage = this.gauge.read()
     const applied = this.server.applied()
     if (applied === undefined) return this.#emit(usage, this.#latest.applied)
-    // A slow collection keeps even dead young objects, and V8 gives up at once if those do not fit.
-    const young = applied === this.#alive.applied ? 0 : usage.young
+    const isApplying = applied !== this.#alive.applied
+    if (isApplying) this.#chooseLevel({ ...usage, heap: usage.heap + usage.young })
+    // Young objects can be new data. Where none can be refused, they are no reason for a collection.
+    const young = isApplying && this.#level < LAST ? usage.young : 0
     const share = this.#shareOf({ ...usage, heap: usage.heap + young })
     // What is alive is no more than this, so a low figure needs no collection.
     const high = highLevel(this.gauge.limits.heap)
@@ -127,12 +129,7 @@ export class MemoryWatch {
     if (entries > 0) this.#perEntry = Math.max(0, usage.heap - this.#alive.heap) / entries
     this.#alive = { heap: usage.heap, applied }
     const share = this.#shareOf(usage)
-    // A refusal that cannot help would only end a program that can run.
-    if (!this.#full.isPassed) {
-      const { heap } = this.gauge.limits
-      const level = fullLevel(heap)
-      this.#level = this.server.canRefuse((LAST - level) * heap) ? level : LAST
-    }
+    this.#chooseLevel(usage)
     const { size } = this.#reading(usage, applied)
     const held = this.server.held() / size
     const alive = (level: number) => ({
@@ -143,6 +140,14 @@ export class MemoryWatch {
     })
     this.#high = markAfter(this.#high, alive(highLevel(this.gauge.limits.heap)))
     this.#full = markAfter(this.#full, alive(this.#level))
+  }
+
+  /** A refusal that cannot help would only end a program that can run. */
+  #chooseLevel(sizes: Sizes): void {
+    const { heap } = this.gauge.limits
+    if (this.#full.isPassed || this.#shareOf(sizes) < highLevel(heap)) return
+    const level = fullLevel(heap)
+    this.#level = this.server.canRefuse((LAST - level) * heap) ? level : LAST
   }
 
   /** V8 ends a process that spends most of its time on collections. */

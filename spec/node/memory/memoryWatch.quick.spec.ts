@@ -104,6 +104,16 @@ it('a server that has nothing to refuse is full only where 0.7 could not restart
   expect(readings.find((it) => it.isFull)!.second).toBeGreaterThan(20)
 })
 
+it.each<[string, Partial<Moment>, boolean]>([
+  ['has nothing to refuse', {}, false],
+  ['restores or replays', { applied: undefined }, true],
+])('a server that %s begins no collection for its garbage', async (_, moment, canRefuse) => {
+  const at = (s: number) => ({ alive: 60, garbage: 32, young: 16, applied: 1 + busy(s), ...moment })
+  const { collections, pass } = watching(at, canRefuse)
+  await pass(5)
+  expect(collections.eager).toBe(0)
+})
+
 it('young objects take room once entries are applied', async () => {
   const { watch, pass } = watching((s) => ({ alive: 40, young: 16, applied: s < 1 ? 0 : 5000 }))
   await pass(0.9)
