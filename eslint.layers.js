@@ -259,7 +259,7 @@ export const layers = [
       './extensions/nest/*',
     ],
     {
-      allowTypes: ['node:net'],
+      allowTypes: ['node:http', 'node:net'],
     },
   ),
   imports(['extensions/admin/'], ['*', './extensions/admin/*'], { refuse: ['rxraft/kv'] }),

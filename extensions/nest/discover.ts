@@ -51,7 +51,7 @@ type Wrapper = NonNullable<
   ReturnType<NonNullable<ReturnType<ModulesContainer['get']>>['providers']['get']>
 >
 
-const isSingleton = (wrapper: Wrapper): boolean =>
+export const isSingleton = (wrapper: Wrapper): boolean =>
   wrapper.isDependencyTreeStatic() && !wrapper.isTransient
 
 /** A scoped factory has made nothing yet, so only its token can name the class. */

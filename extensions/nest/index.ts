@@ -7,6 +7,7 @@ export {
   type ConsumerOptions,
   type ScheduledOptions,
 } from './decorators.ts'
+export { RaftExceptionFilter } from './exceptionFilter.ts'
 export { InjectCoordinator, InjectNode, RAFT_COORDINATOR, RAFT_NODE } from './inject.ts'
 export { RaftModule } from './module.ts'
 export type {
@@ -15,4 +16,6 @@ export type {
   RaftOptionsFactory,
   RaftTestOptions,
   RaftThreadOptions,
+  RaftWebSocketOptions,
+  RaftWebSocketOptionsFactory,
 } from './options.ts'

@@ -1,22 +1,24 @@
-import type { Server as NetServer } from 'node:net'
+import type { Server as HttpServer } from 'node:http'
 import type { HttpAdapterHost, LazyModuleLoader, ModulesContainer } from '@nestjs/core'
-import { Subscription } from 'rxjs'
+import { EMPTY, lastValueFrom, Subscription, type Observable } from 'rxjs'
 import { Connections, socketsOf } from './connections.ts'
 import { discover } from './discover.ts'
 import { streamsOf } from './handlers.ts'
 import { reportLazyHandlers } from './lazy.ts'
 import type { Server } from './server.ts'
+import { serveClientsOf } from './webSockets.ts'
 
 /**
- * Nest calls each hook of this provider twice: before that of any other module, and after all of them. So handlers run
- * only while every provider is whole, and every hook can call the node.
+ * Nest calls each hook of this provider twice: before that of any other module, and after all of them. So handlers and
+ * the checks of clients run only while every provider is whole, and every hook can call the node.
  */
 export class Lifecycle {
   readonly #begun = new Set<string>()
   readonly #closing = new Subscription()
   #hasHandlers = false
   readonly #connections = new Connections()
-  #http: NetServer | undefined
+  #http: HttpServer | undefined
+  #endClients$: Observable<never> = EMPTY
   #workEnded: Promise<void> | undefined
 
   constructor(
@@ -27,7 +29,7 @@ export class Lifecycle {
   ) {}
 
   onModuleInit(): void {
-    const http = this.host.httpAdapter?.getHttpServer() as NetServer | undefined
+    const http = this.host.httpAdapter?.getHttpServer() as HttpServer | undefined
     if (!http || http === this.#http) return
     this.#http = http
     this.#closing.add(socketsOf(http, this.modules).subscribe((it) => this.#connections.add(it)))
@@ -39,6 +41,7 @@ export class Lifecycle {
     try {
       const handlers = discover(this.modules)
       reportLazyHandlers(this.loader, this.modules, handlers)
+      this.#endClients$ = await serveClientsOf(this.server, this.#http, this.modules)
       // They complete with the node.
       for (const stream of await streamsOf(handlers, this.server)) stream.subscribe()
     } catch (error) {
@@ -50,9 +53,13 @@ export class Lifecycle {
   }
 
   async onModuleDestroy(): Promise<void> {
-    await (this.#workEnded ??= this.server
-      .beginLeave()
-      .then((timeUp$) => this.#closing.add(timeUp$.subscribe(() => this.#connections.cut()))))
+    await (this.#workEnded ??= this.#endWork())
+  }
+
+  async #endWork(): Promise<void> {
+    const timeUp$ = await this.server.beginLeave()
+    this.#closing.add(timeUp$.subscribe(() => this.#connections.cut()))
+    await lastValueFrom(this.#endClients$, { defaultValue: undefined })
   }
 
   /** Nest closes the HTTP server next. The node ends the views and the connections that would keep it open. */

@@ -25,6 +25,7 @@ export interface Server {
   readonly machine: object | undefined
   readonly coordinator: Coordinator
   readonly admin: { readonly path: string; readonly handler: Admin } | undefined
+  readonly webSockets: RaftModuleOptions['webSockets']
   /** Begins `node.leave()`. Resolves when the work has ended, with a stream that emits when the time is up. */
   readonly beginLeave: () => Promise<Observable<unknown>>
 }
@@ -59,7 +60,7 @@ export async function startServer(
       undefined,
       "one with a new database, so that the test leaves the application's alone",
     )
-  const { admin: served, coordinate: coordinating, leave, ...rest } = options
+  const { admin: served, coordinate: coordinating, leave, webSockets, ...rest } = options
   const { node, machine } = await (isInThread && !test
     ? startInThread(rest as RaftThreadOptions)
     : startHere(rest, test !== undefined))
@@ -69,7 +70,14 @@ export async function startServer(
     const coordinator = coordinate(node, coordinating)
     // A failed node never starts again. Without a callback, its error ends the process.
     node.role$.subscribe()
-    return { node, machine, coordinator, beginLeave, admin: served && adminOf(node, served) }
+    return {
+      node,
+      machine,
+      coordinator,
+      beginLeave,
+      webSockets,
+      admin: served && adminOf(node, served),
+    }
   } catch (error) {
     await node.stop()
     throw error
@@ -92,14 +100,14 @@ async function startInThread({ thread, machine, ...options }: RaftThreadOptions)
 
 /** A test runs its node in memory, and loads no module. */
 function withoutThread(root: RaftThreadOptions, test: RaftTestOptions): RaftTestOptions {
-  const { machine, admin, coordinate, leave, codec } = root
+  const { machine, admin, webSockets, coordinate, leave, codec } = root
   if ((test.machine ?? machine) === undefined)
     throw new ConfigError(
       'the machine of RaftModule.forTest',
       undefined,
       'given, because a test starts no thread',
     )
-  return { machine, admin, coordinate, leave, ...(codec && { codec }) }
+  return { machine, admin, webSockets, coordinate, leave, ...(codec && { codec }) }
 }
 
 function nestLog(): ReturnType<typeof defaultLog> {

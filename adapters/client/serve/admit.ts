@@ -12,13 +12,16 @@ interface ListenerState {
   readonly isClosing: boolean
 }
 
+export const serverStops = (): ClientRefusal =>
+  new ClientRefusal('unavailable', 'this server stops')
+
 /** Throws `ConnectionFailure` for an authenticated client that must not connect. */
 export function admitClient(hello: Hello, config: ListenerConfig, state: ListenerState): void {
   const cluster = clientClusterName(config.cluster)
   if (hello.cluster !== cluster) {
     throw refusal(`it asks for cluster ${quote(hello.cluster)}, and this is ${quote(cluster)}`)
   }
-  if (state.isClosing) throw new ClientRefusal('unavailable', 'this server stops')
+  if (state.isClosing) throw serverStops()
   if (state.isOutvoted) {
     const message = 'the state of this server differs from that of the others'
     throw new ClientRefusal('unavailable', message, { isForOldClients: true })

@@ -61,6 +61,13 @@ export class Endings {
     return this.#end([...this.clients], LAST_RESPONSES_MS)
   })
 
+  /** Does what `close()` of the server does. */
+  readonly early$ = defer(() => {
+    this.#isClosing = true
+    return this.#end([...this.clients], CHECK_TIMEOUT)
+  })
+
+  /** Names the server that accepts the connections. They end when it closes. */
   readonly listensOn = (server: Server): void => {
     if (server === this.#server) return
     this.#server = server

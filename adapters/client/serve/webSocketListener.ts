@@ -12,6 +12,7 @@ import {
   Observable,
   of,
   tap,
+  throwError,
   zip,
   type OperatorFunction,
 } from 'rxjs'
@@ -21,6 +22,7 @@ import { ConnectionFailure } from '../../net/failure.ts'
 import { readHello, refusal, sendAndReceive } from '../../net/handshake.ts'
 import { HandshakeLimiter } from '../../net/handshakeLimiter.ts'
 import type { Hello } from '../../net/hello.ts'
+import { serverStops } from './admit.ts'
 import { acceptClient, type AuthenticatedClient } from './clientHandshake.ts'
 import { createChallenge, toHex, type HmacAuth } from '../protocol/hmacAuth.ts'
 import { NEEDS_LEADER, READS_CODES, refusalFrame } from '../protocol/refusals.ts'
@@ -90,7 +92,11 @@ export function acceptWebSockets(
             concatMap((stream) => {
               const checks = new RequestChecks(hooks.reportCheck)
               return acceptClient(stream, id, options, {
-                authenticate: (it) => admitAndAuthenticate(it, upgrade, options, checks),
+                // What the checks use may have stopped already.
+                authenticate: (it) =>
+                  hooks.endings.isClosing
+                    ? throwError(serverStops)
+                    : admitAndAuthenticate(it, upgrade, options, checks),
                 admit: hooks.admit,
                 pacer: hooks.pacer,
                 readsCodes: offers(upgrade.request, READS_CODES),

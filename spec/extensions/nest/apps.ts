@@ -1,10 +1,15 @@
 import { Module, type LoggerService, type ModuleMetadata } from '@nestjs/common'
+import type { AbstractHttpAdapter } from '@nestjs/core'
+import { ExpressAdapter } from '@nestjs/platform-express'
+import { FastifyAdapter } from '@nestjs/platform-fastify'
 import { Test, type TestingModule } from '@nestjs/testing'
 import { combine, defineMachine } from 'rxraft'
 import { coordination, type Coordinator } from 'rxraft/coordination'
 import { RAFT_COORDINATOR, RAFT_NODE } from 'rxraft/nest'
 import type { ReplicaOf } from 'rxraft/replica'
 import { onTestFinished } from 'vitest'
+
+export const PLATFORMS = Object.entries({ Express: ExpressAdapter, Fastify: FastifyAdapter })
 
 export const counter = defineMachine({
   initial: 0,
@@ -37,4 +42,16 @@ export async function start(metadata: ModuleMetadata) {
   const compiled = await compile(metadata)
   await compiled.module.init()
   return compiled
+}
+
+/** Serves HTTP on a free port until the test ends. */
+export async function listen(
+  metadata: ModuleMetadata,
+  adapter: AbstractHttpAdapter = new ExpressAdapter(),
+) {
+  const compiled = await compile(metadata)
+  const app = compiled.module.createNestApplication(adapter)
+  await app.listen(0, '127.0.0.1')
+  onTestFinished(() => app.close())
+  return { ...compiled, app, url: await app.getUrl() }
 }
