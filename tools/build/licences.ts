@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Plugin } from 'esbuild'
 
-// The text of `inlineWorker.ts` contains msgpackr.
+// The copy for bundlers contains msgpackr.
 const folders = new Set(['extensions/admin/ui/fonts', 'node_modules/msgpackr'])
 
 /** Notes each package whose code goes into a bundle. */
