@@ -33,7 +33,7 @@ const ADAPTER_VALUES = [
   './lib/support/writeWhole.ts',
   './lib/results/*',
   './lib/contracts/*',
-  ...['./lib/options/names.ts', './lib/options/optionCheck.ts'],
+  ...['./lib/options/names.ts', './lib/options/clientNames.ts', './lib/options/optionCheck.ts'],
   ...['./node/define/handlers.ts', './lib/support/commandRules.ts'],
 ]
 

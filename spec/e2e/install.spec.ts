@@ -193,6 +193,8 @@ describe('the packed package', { timeout: 240_000 }, () => {
       expect(await node(bundle.outdir, 'page.mjs')).toBe('ConfigError true true\n')
       const code = readFileSync(join(bundle.outdir, 'page.mjs'), 'utf8')
       expect(code.match(/@@observable/g)).toHaveLength(1)
+      // Angular's CLI warns of CommonJS, and a content security policy reports `new Function`.
+      expect(code).not.toMatch(/\bexports\b|\bFunction\(/)
       expect(gzipSync(code).length).toBeLessThan(64_000)
     },
   )

@@ -229,6 +229,7 @@ const ROWS: Record<OwnerName, Rows> = {
     commits: { kind: 'events', args: () => [1] },
     watch: { kind: 'events', args: () => [['coordination', { type: 'shared', name: 'value' }], 1] },
     announce: { kind: 'local', args: () => [['coordination', { type: 'process', name: 'one' }]] },
+    reconnect: { kind: 'local' },
     close: { kind: 'local', stops: true },
   },
   coordinator: {

@@ -29,10 +29,16 @@ export interface RequestHandler {
   readonly identified?: () => void
   /** Whether a stream needs to know soon of a lost connection. Calls always do. */
   readonly isUrgent?: () => boolean
+  /** Whether a refusal is a reason to ask for a new token. It is not if the request has just got one. */
+  readonly mayRenew?: () => boolean
   readonly failed: (error: RaftError) => void
   /** Called when no answer will come: the connection is lost, or another server leads. */
   readonly dropped?: () => void
 }
+
+/** The request for a session stands for its first command. */
+export const isCommand = ({ applied, opened }: RequestHandler): boolean =>
+  (applied ?? opened) !== undefined
 
 /**
  * The session of the commands in a frame, and the first sequence number whose result the client may still ask

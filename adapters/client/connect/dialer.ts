@@ -34,6 +34,8 @@ export class Dialer {
   #running: Subscription | undefined
   #attempt = 0
   #hasLeft = false
+  #restarts = 0
+  #nextRestartAt = -Infinity
 
   constructor(
     private readonly endpoint: Endpoint,
@@ -52,13 +54,31 @@ export class Dialer {
       .subscribe()
   }
 
+  /** Dials with a new login: at once, unless the logins just before it were of no use. */
+  restart(): void {
+    const { backoff: range, random, scheduler } = this.config
+    const dial = (): void => {
+      this.#nextRestartAt = scheduler.now() + backoff(++this.#restarts, range, random)
+      this.start()
+    }
+    const pause = this.#restarts > 0 ? this.#nextRestartAt - scheduler.now() : 0
+    this.stop()
+    this.#running = timer(Math.max(0, pause), scheduler).subscribe(dial)
+  }
+
+  /** The connection has been of use, so the next pause is the shortest. */
+  resetBackoff(): void {
+    this.#attempt = this.#restarts = 0
+  }
+
   /** Shortens the present pause. */
   hurry(): void {
     this.#hurry$.next()
   }
 
-  /** The next attempt asks for a server that can serve. */
+  /** The next attempt asks for a server that can serve. The caller has a backoff of its own. */
   goElsewhere(): void {
+    this.resetBackoff()
     this.#hasLeft = true
   }
 
@@ -75,9 +95,13 @@ export class Dialer {
     // If no server can serve, any of them can say why, and tell of the next leader.
     return (elsewhere$?.pipe(catchError(() => connect())) ?? connect()).pipe(
       concatMap((server) => {
-        this.#attempt = 0
-        this.observer.connected(server, scheduler.now() - begin)
-        return server.connection.end$
+        const openedAt = scheduler.now()
+        this.observer.connected(server, openedAt - begin)
+        // An idle client has no other use for a connection than that it lasts.
+        const error = (): void => {
+          if (scheduler.now() - openedAt >= this.config.backoff[1]) this.resetBackoff()
+        }
+        return server.connection.end$.pipe(tap({ error }))
       }),
     )
   }

@@ -27,6 +27,8 @@ export interface Endpoint {
 export interface ConnectedServer {
   readonly connection: Connection
   readonly id: string
+  /** The token that the client has shown. */
+  readonly token?: string | undefined
 }
 
 /**

@@ -9,20 +9,28 @@ import {
 import type { Codec } from '../../../lib/codec.ts'
 import { Overloaded, Timeout, type RaftError } from '../../../lib/protocol/errors.ts'
 import { REQUEST } from '../protocol/codes.ts'
-import { ServerError } from '../protocol/errors.ts'
+import { InvalidRequest, ServerError } from '../protocol/errors.ts'
 import type { CallTimeout } from './callTimeouts.ts'
 import type { ConnectionWaiter } from './connectionWaiters.ts'
 import { describeServers } from './describeServers.ts'
 import type { RequestRouter } from './requestRouter.ts'
 import type { ServerConnection } from './serverConnection.ts'
 import { notConnected } from './timeoutError.ts'
+import { isTokenReplaced } from './tokenSource.ts'
 
-/** What the live queries of a client share. */
 interface Context {
   readonly router: RequestRouter
   readonly values: Codec<unknown>
   /** How long a live query may be without a server. */
   readonly timeout: CallTimeout
+  /** Whether a check that throws or hangs counts as an outage. */
+  readonly waitsForChecks: boolean
+}
+
+interface Answer {
+  readonly bytes: Uint8Array
+  /** The count of the login that has got it. */
+  readonly login: number
 }
 
 /** Emits the answer to a question, and then each one that differs, from any server that is up to date. */
@@ -31,15 +39,18 @@ export function liveQuery<A>(
   question: Uint8Array,
   isEqual?: (a: A, b: A) => boolean,
 ): Observable<A> {
-  const decode = (bytes: Uint8Array) => context.values.decode(bytes) as A
-  return new Observable<Uint8Array>((subscriber) => {
+  const decode = ({ bytes }: Answer) => context.values.decode(bytes) as A
+  return new Observable<Answer>((subscriber) => {
     const subscription = new LiveSubscription(context, question, subscriber)
     subscriber.add(subscription)
     subscription.connect()
   }).pipe(
     // It keeps the bytes, because a subscriber may change its answer.
-    distinctUntilChanged(
-      typeof isEqual === 'function' ? (a, b) => isEqual(decode(a), decode(b)) : isSameBytes,
+    distinctUntilChanged((a, b) =>
+      // `isEqual` may compare only a version, and must not leave the former user's answer on the page.
+      typeof isEqual === 'function' && a.login === b.login
+        ? isEqual(decode(a), decode(b))
+        : isSameBytes(a.bytes, b.bytes),
     ),
     map(decode),
     takeUntil(context.router.closed$),
@@ -61,7 +72,7 @@ class LiveSubscription implements ConnectionWaiter, Unsubscribable {
   constructor(
     private readonly context: Context,
     private readonly question: Uint8Array,
-    private readonly subscriber: Subscriber<Uint8Array>,
+    private readonly subscriber: Subscriber<Answer>,
   ) {}
 
   connect(): void {
@@ -86,10 +97,13 @@ class LiveSubscription implements ConnectionWaiter, Unsubscribable {
         this.#deadline = undefined
         this.#refusals.clear()
         server.write({ write: (writer) => writer.item(REQUEST.more, id, 0) }, id)
-        this.subscriber.next(bytes.slice())
+        this.subscriber.next({ bytes: bytes.slice(), login: this.context.router.login.count })
       },
+      mayRenew: () => ![...this.#refusals.values()].some(isTokenReplaced),
       failed: (error) => {
-        if (!error.retryable && !isFromWitness(error)) return this.fail(error)
+        const isOutage =
+          this.context.waitsForChecks && error instanceof InvalidRequest && error.hasCheckFailed
+        if (!error.retryable && !isFromWitness(error) && !isOutage) return this.fail(error)
         this.#refusals.delete(server)
         this.#refusals.set(server, error)
         this.#connectLater(error)

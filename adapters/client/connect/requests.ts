@@ -10,6 +10,7 @@ import type { FrameWriter } from '../protocol/frameWriter.ts'
 import type { CallTimeout } from './callTimeouts.ts'
 import type { RequestHandler, SessionHeader } from './connectionTypes.ts'
 import type { ClientSession } from './session.ts'
+import { isTokenReplaced } from './tokenSource.ts'
 
 /** `queued`: it waits to be sent. `sent`: an answer may come. `idle`: the router does not have it. */
 type RequestPhase = 'idle' | 'queued' | 'sent'
@@ -42,6 +43,8 @@ export interface RequestOwner {
   timeoutError(request: PendingRequest, ms: number): RaftError
   /** The request has its final answer. */
   done(): void
+  /** The command with this ordinal is in the log, or may get there. */
+  mayBeApplied(ordinal: number): void
   /** A server refused the request, and it has to be sent again. */
   refused(request: PendingRequest): void
 }
@@ -171,7 +174,12 @@ export class PendingProposal<R> implements PendingRequest {
   lost(): void {
     this.phase = 'idle'
     this.#isInDoubt = true
+    this.owner.mayBeApplied(this.ordinal)
     this.#noteInterest()
+  }
+
+  mayRenew(): boolean {
+    return !isTokenReplaced(this.refusal)
   }
 
   applied(result: unknown, index: Index, term: Term): void {
@@ -234,6 +242,7 @@ export class PendingProposal<R> implements PendingRequest {
     this.phase = 'idle'
     // A check that has failed has decided nothing, so `retry()` asks again.
     if (!isUndecided(end)) this.#end = end
+    if (!(end instanceof InvalidRequest)) this.owner.mayBeApplied(this.ordinal)
     if (this.#floor !== undefined && isFromLog(end)) this.session?.onFloorApplied(this.#sequence)
     this.#release(end instanceof RaftError && end.outcome === 'unknown')
     const all = this.#observers
@@ -352,6 +361,10 @@ export class PendingQuery<A> implements PendingRequest {
 
   abandon(): void {
     this.phase = 'idle'
+  }
+
+  mayRenew(): boolean {
+    return !isTokenReplaced(this.refusal)
   }
 
   answered(answer: unknown): void {

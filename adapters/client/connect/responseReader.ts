@@ -1,4 +1,5 @@
 import { rangeDecoder } from '../../../lib/codec.ts'
+import type { RaftError } from '../../../lib/protocol/errors.ts'
 import type { SequenceMap } from '../../../lib/protocol/support/sequenceMap.ts'
 import { malformed, type Malformed } from '../../net/frame.ts'
 import { ByteReader } from '../protocol/byteReader.ts'
@@ -13,6 +14,7 @@ interface ServerObserver {
   readonly greeted: (capabilities: Capabilities) => void
   readonly identified: (identity: unknown) => void
   readonly namedLeader: (leader: LeaderInfo) => void
+  readonly failed: (handler: RequestHandler, error: RaftError) => void
   /** Why the server has refused a request, or `undefined` when it serves one. */
   readonly setComplaint: (complaint: string | undefined) => void
 }
@@ -73,7 +75,8 @@ export function responseReader(
         if (items.isBroken) return
         const error = decodeError(bytes, codecs.values)
         if (error === undefined) return 'malformed error'
-        handlers.remove(id)?.failed(error)
+        const handler = handlers.remove(id)
+        if (handler) server.failed(handler, error)
         if (isAboutThisServer(error)) server.setComplaint(error.message)
         return
       }

@@ -1,5 +1,7 @@
 import { distinctUntilChanged, ReplaySubject, Subscription } from 'rxjs'
+import type { RaftError } from '../../../lib/protocol/errors.ts'
 import type { ConnectionFailure } from '../../net/failure.ts'
+import { reasonOfRefusal } from '../protocol/refusals.ts'
 import type { Announcement } from './announcements.ts'
 import type { ClientConfig } from './clientConfig.ts'
 import type { ConnectionStatus } from './connectionStatus.ts'
@@ -21,7 +23,7 @@ export interface ServerPoolOptions {
 }
 
 /** Sends requests through the pool. */
-export interface PoolOwner {
+export interface PoolOwner extends Pick<ConnectionOwner, 'failed'> {
   /** Whether a command or a query waits for a server. */
   hasCalls(): boolean
   /** No answer will come to these requests. */
@@ -41,6 +43,9 @@ const MAX_DISCOVERED_SERVERS = 64
 /** Shorter delays are those of any link. */
 const SLOW_MS = 250
 
+/** Milliseconds in which refused reconnects fail no request, because a login may be renewed a moment late. */
+const GRACE_MS = 1_000
+
 /** Keeps the connections that the client needs, and chooses the one that gets the requests. */
 export class ServerPool implements ConnectionOwner {
   /** The server that gets commands and queries. */
@@ -52,12 +57,16 @@ export class ServerPool implements ConnectionOwner {
   delay = 0
   readonly #status$ = new ReplaySubject<ConnectionStatus>(1)
   readonly status$ = this.#status$.pipe(
-    distinctUntilChanged((a, b) => a.state === b.state && a.reason === b.reason),
+    distinctUntilChanged(
+      (a, b) => a.state === b.state && a.reason === b.reason && a.code === b.code,
+    ),
   )
   readonly #configured: readonly ServerConnection[]
   readonly #choice: RouteChoice
   readonly #redial: Redial
   readonly #dials: DialChoice
+  /** When the first reconnect was refused. A client that was never admitted gets no grace. */
+  #refusedAt: number | undefined = -Infinity
 
   constructor(
     private readonly config: ClientConfig,
@@ -121,6 +130,11 @@ export class ServerPool implements ConnectionOwner {
     return this.servers.flatMap((server) => server.recallAll())
   }
 
+  /** Replaces all connections, so that they have the present login. */
+  restart(): void {
+    this.lost([...this.#dials.dialled].flatMap((server) => server.restart()))
+  }
+
   announce(announcement: Announcement): void {
     this.dialAll()
     this.#announcements.push(announcement)
@@ -142,6 +156,7 @@ export class ServerPool implements ConnectionOwner {
   }
 
   changed(): void {
+    if (this.isConnected) this.#refusedAt = undefined
     this.#discover(latestLeader(this.servers)?.address ?? '')
     this.review()
     this.#repeatAnnouncements()
@@ -154,7 +169,14 @@ export class ServerPool implements ConnectionOwner {
     this.owner.recover(handlers)
     this.review()
     const { refusal } = this
-    if (refusal !== undefined) this.owner.refuseAll(refusal)
+    if (refusal === undefined) return
+    const now = this.config.scheduler.now()
+    this.#refusedAt ??= now
+    if (now - this.#refusedAt >= GRACE_MS) this.owner.refuseAll(refusal)
+  }
+
+  failed(handler: RequestHandler, error: RaftError, token: string | undefined): void {
+    this.owner.failed(handler, error, token)
   }
 
   review(): void {
@@ -184,13 +206,22 @@ export class ServerPool implements ConnectionOwner {
 
   #status(): ConnectionStatus {
     const { servers, refusal } = this
-    if (refusal !== undefined) return { state: 'refused', reason: refusal.message }
-    if (servers.every(({ isDown }) => isDown))
-      return { state: 'offline', reason: describeServers(servers) }
-    if (this.#redial.reason !== undefined) return { state: 'offline', reason: this.#redial.reason }
+    if (refusal !== undefined)
+      return { state: 'refused', reason: refusal.message, code: reasonOfRefusal(refusal) }
+    if (servers.every(({ isDown }) => isDown)) return this.#offline(describeServers(servers))
+    if (this.#redial.reason !== undefined) return this.#offline(this.#redial.reason)
     if (this.isConnected) return { state: 'connected' }
     const loss = servers.find(({ isDown, failure }) => !isDown && failure)?.failure
     return { state: 'connecting', ...(loss && { reason: loss.message }) }
+  }
+
+  #offline(reason: string): ConnectionStatus {
+    const code = this.servers
+      .map(
+        ({ failure, hadNoRoom }) => (failure && reasonOfRefusal(failure)) ?? (hadNoRoom && 'full'),
+      )
+      .find(Boolean)
+    return { state: 'offline', reason, ...(code && { code }) }
   }
 
   #routeTo(route: ServerConnection | undefined): void {

@@ -1,8 +1,9 @@
 import { catchError, defer, map, of, throwError, timeout, type Observable } from 'rxjs'
-import { ConfigError, messageOf } from '../../../lib/protocol/errors.ts'
+import { ConfigError, messageOf, type RaftError } from '../../../lib/protocol/errors.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
 import { refusal } from '../../net/handshake.ts'
 import type { ConnectionLimits } from '../../net/limits.ts'
+import { ServerError } from '../protocol/errors.ts'
 
 export type TokenSource =
   string | (() => string | null | undefined | PromiseLike<string | null | undefined>)
@@ -44,3 +45,15 @@ export function askToken(
     }),
   )
 }
+
+/** Takes the place of a refusal, so that its request is sent again. */
+export const tokenReplaced = (): RaftError =>
+  new ServerError(
+    'token-replaced',
+    'the request waits for a connection with a new token',
+    'none',
+    true,
+  )
+
+export const isTokenReplaced = (error: RaftError | undefined): boolean =>
+  error instanceof ServerError && error.kind === 'token-replaced'

@@ -13,6 +13,7 @@ import type { ApplyOptions, Consistency, QueryOptions } from '../../../lib/types
 import type { LogEvent } from '../protocol/logEvent.ts'
 import type { ConnectionStatus } from './connectionStatus.ts'
 import type { ProposeResult } from './requests.ts'
+import type { CallsWithout } from './typesOf.ts'
 
 /** A command as it stands in the log. */
 export interface Committed<C> {
@@ -81,6 +82,17 @@ export interface AwaitableClient<C, R, Q, A> {
   read(query: Q, options?: ReadOptions): Promise<A>
 }
 
+/** The options of `client.liveQuery`. */
+export interface LiveQueryOptions<A> {
+  /** Whether a result is left out, because it equals the one before. Default: by content. */
+  readonly isEqual?: ((a: A, b: A) => boolean) | undefined
+  /**
+   * Milliseconds that it waits through an outage, also of the server's checks. With `Infinity`, no outage ends it.
+   * Default: the client's `timeout`, and a check that throws ends it at once.
+   */
+  readonly timeout?: number | undefined
+}
+
 /** The live queries of a client. Your own implementations and mocks of `Client` do not need them. */
 export interface LiveClient<Q, A> {
   /**
@@ -88,10 +100,10 @@ export interface LiveClient<Q, A> {
    * results, but never goes back to an older one, even at another server. The Observable is cold, and completes when
    * the client is closed.
    *
-   * Errors with `Timeout` or `Unreachable` if it finds no server that is up to date within the client's `timeout`,
+   * Errors with `Timeout` or `Unreachable` if it finds no server that is up to date within its `timeout`,
    * and with `InvalidRequest`, `ServerError` and `AuthenticationFailed`.
    */
-  liveQuery(query: Q, isEqual?: (a: A, b: A) => boolean): Observable<A>
+  liveQuery(query: Q, options?: LiveQueryOptions<A> | ((a: A, b: A) => boolean)): Observable<A>
 }
 
 /** What a client of `connect()` says of its connection. Your own implementations and mocks of `Client` do not need it. */
@@ -100,9 +112,21 @@ export interface ConnectedClient {
   readonly connection$: Observable<ConnectionStatus>
 }
 
+/** How a client of `connect()` changes its login. Your own implementations and mocks of `Client` do not need it. */
+export interface ReconnectingClient {
+  /**
+   * Connects again with the present cookie or token, as after a login or a logout. Streams, open queries and later
+   * calls go on with the new login. Earlier commands finish first on their connection, unless that is lost.
+   */
+  reconnect(): void
+}
+
 /** The client of a defined machine: a {@link Client} that knows the result of each command and query. */
 export interface TypedClient<C extends Call, Q extends Call>
-  extends Omit<Client<C['logged'], never, never, never>, 'propose' | 'query'>, ConnectedClient {
+  extends
+    Omit<Client<C['logged'], never, never, never>, 'propose' | 'query'>,
+    ConnectedClient,
+    ReconnectingClient {
   /** Has the command applied once, and resolves with its result. */
   apply<G extends C['input']>(
     command: Checked<G, C['input']>,
@@ -129,7 +153,8 @@ export interface TypedClient<C extends Call, Q extends Call>
   /** See {@link LiveClient.liveQuery}. Cold. */
   liveQuery<G extends Q['input']>(
     query: Checked<G, Q['input']>,
-    isEqual?: (a: ResultFor<Q, G>, b: ResultFor<Q, G>) => boolean,
+    options?:
+      LiveQueryOptions<ResultFor<Q, G>> | ((a: ResultFor<Q, G>, b: ResultFor<Q, G>) => boolean),
   ): Observable<ResultFor<Q, G>>
 }
 
@@ -137,8 +162,15 @@ export interface TypedClient<C extends Call, Q extends Call>
 export type ClientFor<T, C, R, Q, A> = IfTyped<
   T,
   TypedClient<AsTypes<T>['commands'], AsTypes<T>['queries']>,
-  Client<C, R, Q, A> & AwaitableClient<C, R, Q, A> & LiveClient<Q, A> & ConnectedClient
+  Client<C, R, Q, A> &
+    AwaitableClient<C, R, Q, A> &
+    LiveClient<Q, A> &
+    ConnectedClient &
+    ReconnectingClient
 >
 
-/** The client of a machine. */
-export type ClientOf<M> = TypedClient<TypesOf<M>['commands'], TypesOf<M>['queries']>
+/** The client of a machine. `Field` names what the server's checks write, as in `typesOf`. */
+export type ClientOf<M, Field extends string = never> = TypedClient<
+  CallsWithout<TypesOf<M>['commands'], Field>,
+  CallsWithout<TypesOf<M>['queries'], Field>
+>

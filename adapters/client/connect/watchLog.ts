@@ -1,4 +1,4 @@
-import { Observable, type Subscriber } from 'rxjs'
+import { Observable, takeUntil, type Subscriber } from 'rxjs'
 import { Compacted, type RaftError } from '../../../lib/protocol/errors.ts'
 import type { Index } from '../../../lib/protocol/types.ts'
 import { REQUEST } from '../protocol/codes.ts'
@@ -6,6 +6,7 @@ import type { ConnectionWaiter } from './connectionWaiters.ts'
 import type { RequestRouter } from './requestRouter.ts'
 import { ServerError } from '../protocol/errors.ts'
 import type { ServerConnection } from './serverConnection.ts'
+import { isTokenReplaced } from './tokenSource.ts'
 import type { FrameWriter } from '../protocol/frameWriter.ts'
 import type { LogEvent } from '../protocol/logEvent.ts'
 
@@ -50,11 +51,11 @@ export const watchLog = <T>(
   request: WatchRequest<T>,
   from: Index,
 ): Observable<LogEvent<T>> =>
-  new Observable((subscriber) => {
+  new Observable<LogEvent<T>>((subscriber) => {
     const subscription = new WatchSubscription(router, request, from, subscriber)
     subscription.connect()
     return () => subscription.stop()
-  })
+  }).pipe(takeUntil(router.closed$))
 
 class WatchSubscription<T> implements ConnectionWaiter {
   /** Events of entry `#next` that were emitted already. */
@@ -62,6 +63,8 @@ class WatchSubscription<T> implements ConnectionWaiter {
   #next: Index
   /** The identity of the cluster in whose log `#next` is a position. */
   #cluster: unknown
+  /** The error that has ended the attempt before this one. */
+  #refusal: RaftError | undefined
   #stopWaiting: (() => void) | undefined
   /** An open connection starts the attempt before `waitForConnection` returns. */
   #stopAttempt: (() => void) | undefined
@@ -81,7 +84,9 @@ class WatchSubscription<T> implements ConnectionWaiter {
   }
 
   /** Waits for a connection. */
-  connect(): void {
+  connect(refusal?: RaftError): void {
+    if (this.subscriber.closed) return
+    this.#refusal = refusal
     this.#stopWaiting = this.router.waitForConnection(this)
   }
 
@@ -111,8 +116,10 @@ class WatchSubscription<T> implements ConnectionWaiter {
         this.#received = 0
       },
       identified: () => void this.#staysInCluster(server),
+      mayRenew: () => !isTokenReplaced(this.#refusal),
       failed: (error: RaftError) => {
-        if (error.retryable) this.#stopAttempt = this.router.schedule(() => this.connect(), error)
+        if (error.retryable)
+          this.#stopAttempt = this.router.schedule(() => this.connect(error), error)
         else this.subscriber.error(error)
         if (error.code === 'overloaded') server.onNoRoom(error)
       },

@@ -53,18 +53,22 @@ export function webSocketConnector(
     if (url === undefined) return undefined
     checkCredentials(config)
     const dial = dialer(url)
-    const connect = (...wishes: string[]) =>
-      askToken(config.token, config).pipe(
-        map((token) => (token === undefined ? [] : [tokenProtocol(token)])),
-        concatMap((shown) =>
-          openWebSocket(() => dial([SUBPROTOCOL, ...shown, READS_CODES, ...wishes]), config),
-        ),
+    const connectWith = (token: string | undefined, wishes: readonly string[]) => {
+      const shown = token === undefined ? [] : [tokenProtocol(token)]
+      return openWebSocket(
+        () => dial([SUBPROTOCOL, ...shown, READS_CODES, ...wishes]),
+        config,
+      ).pipe(
         concatMap((stream) =>
           runClientHandshake(stream, config, (connection) =>
             clientHandshake(connection, config, auth),
           ),
         ),
+        map((server) => ({ ...server, token })),
       )
+    }
+    const connect = (...wishes: string[]) =>
+      askToken(config.token, config).pipe(concatMap((token) => connectWith(token, wishes)))
     return {
       name: url.href,
       kind: url.protocol === 'wss:' ? 'wss' : 'ws',

@@ -1,14 +1,22 @@
 import type { SchedulerLike } from 'rxjs'
 import { Boundary, type Owner } from '../../../lib/boundary/boundary.ts'
 import type { RowsOf } from '../../../lib/boundary/row.ts'
-import { checkNames, type OPTION_NAMES } from '../../../lib/options/names.ts'
+import { checkClientNames, type CLIENT_NAMES } from '../../../lib/options/clientNames.ts'
 import { answerOf, readOf } from '../../../lib/support/answerOf.ts'
-import type { AwaitableClient, Client, ConnectedClient, LiveClient } from './typedClient.ts'
+import type {
+  AwaitableClient,
+  Client,
+  ConnectedClient,
+  LiveClient,
+  ReconnectingClient,
+} from './typedClient.ts'
 
-type WholeClient<C, R, Q, A> = Client<C, R, Q, A> &
-  AwaitableClient<C, R, Q, A> &
+export type InnerClient<C, R, Q, A> = Client<C, R, Q, A> &
   LiveClient<Q, A> &
-  ConnectedClient
+  ConnectedClient &
+  ReconnectingClient
+
+type WholeClient<C, R, Q, A> = InnerClient<C, R, Q, A> & AwaitableClient<C, R, Q, A>
 
 /** One row for each member of a client. */
 const CLIENT_ROWS: RowsOf<WholeClient<never, never, never, never>> = {
@@ -18,7 +26,8 @@ const CLIENT_ROWS: RowsOf<WholeClient<never, never, never, never>> = {
   query: { kind: 'call', takes: 1, hasOptions: true, instead: 'await client.read() instead' },
   liveQuery: {
     kind: 'stream',
-    takes: 2,
+    takes: 1,
+    hasOptions: true,
     hasComparer: true,
     instead: 'await client.read() instead',
   },
@@ -26,6 +35,7 @@ const CLIENT_ROWS: RowsOf<WholeClient<never, never, never, never>> = {
   commits: { kind: 'stream', takes: 1 },
   watch: { kind: 'stream', takes: 2 },
   announce: { kind: 'plain', takes: 1 },
+  reconnect: { kind: 'plain' },
   close: { kind: 'plain' },
 }
 
@@ -34,7 +44,7 @@ const RETRY_PAUSE = 50
 
 /** The one wrapper of a client: adds `apply` and `read`, and makes each member follow its row. */
 export function withBoundary<C, R, Q, A>(
-  client: Client<C, R, Q, A> & LiveClient<Q, A> & ConnectedClient,
+  client: InnerClient<C, R, Q, A>,
   scheduler: SchedulerLike,
   strict: boolean | undefined,
 ): WholeClient<C, R, Q, A> {
@@ -42,7 +52,7 @@ export function withBoundary<C, R, Q, A>(
   const owner: Owner = {
     name: 'client',
     checkNames: (method, options) =>
-      checkNames(method as keyof typeof OPTION_NAMES, options, strict),
+      checkClientNames(method as keyof typeof CLIENT_NAMES, options, strict),
     pause: RETRY_PAUSE,
   }
   const members: WholeClient<C, R, Q, A> = {

@@ -28,11 +28,33 @@ export function refusalFrame(text: string, code?: RefusalCode): Uint8Array {
   return frame('refuse', new TextEncoder().encode(first + text.slice(0, MAX_CHARACTERS)))
 }
 
+const REFUSED = 'it refused the connection: '
+
 /** Reads a server's last frame of the handshake. Throws `ConnectionFailure`. */
 export function readWelcome(answer: Frame): Hello {
   if (answer.type !== 'refuse') return readHello(answer, 'welcome')
   const code = CODES[answer.head[0]!]
   const text = new TextDecoder().decode(answer.head.subarray(code === undefined ? 0 : 1))
-  const message = `it refused the connection: ${printable(text)}`
+  const message = REFUSED + printable(text)
   throw new ConnectionFailure(code ?? codeOfOldRefusal(text), message)
+}
+
+/** Why a server refuses a connection. */
+export type ConnectionRefusal = 'login' | 'origin' | 'insecure' | 'cluster' | 'full' | 'unavailable'
+
+/** The protocol fixes how these texts begin. Released clients would show a further byte as text. */
+const BEGINNINGS = [
+  ['origin', 'pages of "'],
+  ['insecure', 'connections from other machines need'],
+  ['cluster', 'it asks for cluster'],
+] as const
+
+/** `undefined` for a failure that is no refusal. */
+export function reasonOfRefusal({
+  code,
+  message,
+}: ConnectionFailure): ConnectionRefusal | undefined {
+  if (code === 'accept-failed') return 'full'
+  if (code !== 'peer-refused') return message.startsWith(REFUSED) ? 'unavailable' : undefined
+  return BEGINNINGS.find(([, text]) => message.startsWith(REFUSED + text))?.[0] ?? 'login'
 }

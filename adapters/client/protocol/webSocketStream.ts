@@ -22,6 +22,7 @@ export interface WebSocketLike {
   binaryType: string
   readonly bufferedAmount: number
   readonly protocol: string
+  readonly readyState?: number
   send(bytes: Uint8Array): void
   close(code?: number, reason?: string): void
   addEventListener(
@@ -47,6 +48,8 @@ const DRAINED_BYTES = 64 * 1024
 
 /** Milliseconds between two looks at the unsent bytes. */
 const POLL_INTERVAL_MS = 10
+
+const OPEN = 1
 
 type Listener = (what: never) => void
 
@@ -86,6 +89,8 @@ export class WebSocketStream implements SocketLike {
   }
 
   write(bytes: Uint8Array): void {
+    // Browsers log an error for each message to a WebSocket that is closing.
+    if ((this.socket.readyState ?? OPEN) > OPEN) return
     for (let at = 0; at < bytes.length; at += SENT_BYTES) {
       this.socket.send(bytes.subarray(at, at + SENT_BYTES))
     }

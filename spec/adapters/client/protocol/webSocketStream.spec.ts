@@ -1,7 +1,7 @@
 import { createServer } from 'node:http'
 import type { Socket } from 'node:net'
 import { asyncScheduler } from 'rxjs'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
 import {
   MESSAGE_BYTES,
@@ -76,4 +76,12 @@ it('a paused server receives nothing until it resumes', async () => {
   expect(heard).toBe(0)
   wires[1].resume()
   await eventually(() => heard === 1000 || undefined)
+})
+
+it('nothing is sent on a WebSocket that is closing, because browsers log that as an error', async () => {
+  const { near, wires } = await pair()
+  const send = vi.spyOn(near, 'send')
+  near.close()
+  wires[0].write(Uint8Array.of(1))
+  expect(send).not.toHaveBeenCalled()
 })

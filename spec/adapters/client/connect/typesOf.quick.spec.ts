@@ -1,0 +1,35 @@
+import { expectTypeOf, it } from 'vitest'
+import { combine, defineMachine } from 'rxraft'
+import { connect, typesOf, type ClientOf } from 'rxraft/client'
+import { coordination } from 'rxraft/coordination'
+
+const app = defineMachine({
+  initial: 0,
+  commands: {
+    add: (count, _: { readonly user: string; text: string }) => [count + 1, count],
+    clear: () => [0, true],
+  },
+  queries: { mine: (_, { user }: { user: string }) => [user] },
+})
+const _machine = combine({ app, other: app, ...coordination }, { main: 'app' })
+const OPTIONS = { servers: ['/clients'], cluster: 'shop' }
+
+it('a client leaves out the fields that the server writes, and keeps all other types', () => {
+  expectTypeOf(async (): Promise<ClientOf<typeof _machine, 'user'>> => {
+    const client = connect({ ...OPTIONS, machine: typesOf<typeof _machine, 'user'>() })
+    expectTypeOf(await client.apply({ type: 'add', text: '' })).toEqualTypeOf<number>()
+    expectTypeOf(await client.apply({ type: 'clear' })).toExtend<boolean>()
+    expectTypeOf(await client.read(['other', { type: 'mine' }])).toExtend<readonly string[]>()
+    client.liveQuery({ type: 'mine' }, { isEqual: (a, b) => a.length === b.length })
+    // @ts-expect-error The server would replace the user.
+    await client.apply({ type: 'add', text: '', user: 'ann' })
+    // @ts-expect-error The text is missing.
+    await client.apply({ type: 'add' })
+    return client
+  }).toBeFunction()
+})
+
+it('without a field, a client has the types of its machine', () => {
+  const create = () => connect({ ...OPTIONS, machine: typesOf<typeof app>() })
+  expectTypeOf(create).returns.toEqualTypeOf<ClientOf<typeof app>>()
+})
