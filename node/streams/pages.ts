@@ -22,6 +22,8 @@ export interface Page<C> {
   readonly last: Index
   /** An entry may have changed the state without a command, or a commit lacks the context that `apply` had. */
   readonly needsReset: boolean
+  /** Holds the large command that was read last, until it is released. */
+  readonly commands?: Pick<DecodedCommands<C>, 'release'>
 }
 
 /** The first position from `position` on after which this server knows all commands, and which of them failed. */
@@ -59,6 +61,7 @@ export class LogPages<C> {
     }
     return {
       commits,
+      commands,
       last: afterSkipped(log, lastIndexOf(batches.at(-1)!) + 1) - 1,
       // Entry 1 has the version with which the cluster begins.
       needsReset:
@@ -95,10 +98,10 @@ export function readOutbox<C>(
   let [entries, bytes, resultBytes, end] = [0, 0, 0, position]
   for (const waiting of source.driver.facts().outbox.after(position)) {
     if (waiting.index > last) break
-    if (entries >= PAGE_ENTRIES || bytes >= PAGE_BYTES) return { commits, last: end }
+    if (entries >= PAGE_ENTRIES || bytes >= PAGE_BYTES) return { commits, commands, last: end }
     const first = Math.max(position + 1, waiting.index)
     end = Math.min(last, lastIndexOf(waiting), first + PAGE_ENTRIES - 1)
-    if (end < first) return { commits, last: end }
+    if (end < first) return { commits, commands, last: end }
     const lost = new Set(waiting.lost)
     const batch = slice(waiting, first, end)
     const marks = { skipped: new Set(waiting.skipped), failed: new Set(waiting.failed) }
@@ -108,19 +111,19 @@ export function readOutbox<C>(
         const result = lost.has(index)
           ? UNKEPT
           : resultAgain(waiting.results[index - waiting.index])
-        if (result === UNKEPT) return { commits, last: index - 1 }
+        if (result === UNKEPT) return { commits, commands, last: index - 1 }
         Object.assign(commit, { result })
       }
       commits.push(commit)
     }
-    if (end < lastIndexOf(waiting)) return { commits, last: end }
+    if (end < lastIndexOf(waiting)) return { commits, commands, last: end }
     entries += batch.count
     bytes += batch.bytes.length
     // A page holds the decoded results of each parcel that it reads.
     if (results) resultBytes += estimateSize(waiting.results, end)
-    if (resultBytes > waitingMemory() / 2) return { commits, last: end }
+    if (resultBytes > waitingMemory() / 2) return { commits, commands, last: end }
   }
-  return { commits, last }
+  return { commits, commands, last }
 }
 
 type Marks = Readonly<Record<'skipped' | 'failed', { has(index: Index): boolean }>>

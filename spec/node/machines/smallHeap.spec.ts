@@ -33,6 +33,7 @@ it('a server with a small heap refuses one large command, and lives through many
     'follow: 12',
     "a client's commits: 12",
     'a consumer: 12',
+    'idle consumers: 12',
     'many calls of a client: 12',
     'a slow schema: overloaded',
     'an entry of a larger server: 1500',

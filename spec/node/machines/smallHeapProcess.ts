@@ -1,7 +1,15 @@
 // Runs in a heap of 40 MiB, and prints the outcome of each case. The commands of a case take more than that together.
 import { join } from 'node:path'
 import { isMainThread, workerData } from 'node:worker_threads'
-import { count, filter, firstValueFrom, lastValueFrom, take, type Observable } from 'rxjs'
+import {
+  count,
+  filter,
+  firstValueFrom,
+  lastValueFrom,
+  Subscription,
+  take,
+  type Observable,
+} from 'rxjs'
 import { defineMachine, msgpack, raft, type RaftError } from 'rxraft'
 import { connect } from 'rxraft/client'
 import { serveClients } from 'rxraft/client/server'
@@ -79,6 +87,19 @@ const cases: Record<string, () => Promise<unknown>> = {
       node.consume('reader', handle, { after: 0 }).subscribe({ error })
     })
     return sum(seen)
+  },
+  'idle consumers': async () => {
+    const after = node.history(1).at(-1)!.index - 1
+    const all = new Subscription()
+    let seen = 0
+    for (let i = 0; i < MANY; i++) {
+      await new Promise((next, error) => {
+        const handle = (commit: object) => void (seen += Number(isWhole(commit)))
+        all.add(node.consume(`idle-${i}`, handle, { after }).subscribe({ next, error }))
+      })
+    }
+    all.unsubscribe()
+    return seen
   },
   'many calls of a client': async () => sum(await times(() => client.apply(large))) / 700,
   'a slow schema': () => times(() => node.apply({ ...large, type: 'slow' })),
