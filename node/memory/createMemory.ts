@@ -66,8 +66,10 @@ export function createMemory(
         canRefuse: (it) => data.canRefuse(it),
       },
     )
-  const largest = ({ used }: MemoryUsage): string => {
-    const phrase = describeLargest(holdings(), used)
+  const largest = ({ used, kind }: MemoryUsage): string => {
+    // The bytes of the log are outside the heap.
+    const counted = kind === 'heap' ? { ...holdings(), log: { count: 0, bytes: 0 } } : holdings()
+    const phrase = describeLargest(counted, used)
     return phrase === undefined ? '' : `, and ${phrase}`
   }
   const isFull$ = new BehaviorSubject(false)

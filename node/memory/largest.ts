@@ -14,6 +14,8 @@ export interface Holdings {
 /** Estimates can be half the truth, and code takes memory too. Below this share, neither explains the gap. */
 const SMALL_SHARE = 1 / 5
 
+const LOG = 'the log'
+
 /** A session without its results. */
 const SESSION_BYTES = 530
 
@@ -25,9 +27,11 @@ export function describeLargest(holdings: Holdings, used: number): string | unde
   try {
     const { bytes, largest } = measure(holdings)
     if (largest === undefined || bytes < SMALL_SHARE * used)
-      return `the state and the log take only about ${formatSize(bytes)}, and the application's own objects take the rest`
+      return `the cluster's data takes only about ${formatSize(bytes)}, and the application's own objects take the rest`
     const { name, count, unit } = largest
-    return `the largest is ${printable(name)}, with ${formatCount(count)} ${unit} and about ${formatSize(largest.bytes)}`
+    const remedy =
+      name === LOG ? ', which only lower snapshotBytes and snapshotTailBytes shrink' : ''
+    return `the largest is ${printable(name)}, with ${formatCount(count)} ${unit} and about ${formatSize(largest.bytes)}${remedy}`
   } catch {
     // A proxy in the state has thrown, and the warning matters more than its detail.
     return undefined
@@ -46,7 +50,7 @@ export function heldBytes(holdings: Holdings): number {
 function measure({ machine, driver, log }: Holdings) {
   const facts = driver.facts()
   const state = driver.reducer && measureState(machine, driver.reducer.view().state)
-  const others = [{ ...log, name: 'the log', unit: 'entries' }, ofSessions(facts), ofOutbox(facts)]
+  const others = [{ ...log, name: LOG, unit: 'entries' }, ofSessions(facts), ofOutbox(facts)]
   return {
     bytes: (state?.bytes ?? 0) + sumOf(others).bytes,
     largest: sumOf(state?.largest ? [state.largest, ...others] : others).largest,

@@ -108,7 +108,9 @@ describe('a server that is short of memory', () => {
     for (let index = 1; index <= 2000; index++) facts.sessions.open({ index, term: 1 }, limits)
     expect(largestOf(0, { facts })).toContain('with 2,000 sessions')
     const log = { count: 7000, bytes: 3e6 }
-    expect(largestOf(0, { facts, log })).toContain('the log, with 7,000 entries and about 3 MB')
+    expect(largestOf(0, { facts, log })).toContain(
+      'the log, with 7,000 entries and about 3 MB, which only lower snapshotBytes',
+    )
     const positions = Object.entries({ search: 90, 'given up': 3, mail: 10 })
     facts.consumers = new ConsumerPositions({ lastCommand: 90, positions })
     const parcels = [{ last: 90, commits: 80, size: 9e6, bytes: BYTES }]
@@ -120,7 +122,7 @@ describe('a server that is short of memory', () => {
 
   it('does not blame a state that is a small share of the heap', () => {
     expect(largestOf({ list: rows(1000) }, { used: 100e6 })).toBe(
-      "the state and the log take only about 2 MB, and the application's own objects take the rest",
+      "the cluster's data takes only about 2 MB, and the application's own objects take the rest",
     )
   })
 
