@@ -13,10 +13,12 @@ const folder = mkdtempSync(join(tmpdir(), 'rxraft-size-'))
 afterAll(() => removeDirectory(folder))
 const program = await bundle(new URL('sizeProcess.ts', import.meta.url), folder)
 
+type Way = 'start' | 'restore' | 'install'
+
 /** Each task has a process of its own, because V8 would reuse the shapes of the running state. */
 function tasksOf(names: readonly string[], scale: number) {
   const directory = mkdtempSync(join(folder, 'data-'))
-  return async (task: 'fill' | 'start', ...flags: string[]): Promise<number[]> => {
+  return async (task: 'fill' | Way, ...flags: string[]): Promise<number[]> => {
     const values = [program, directory, task, String(scale), ...names]
     const child = forTest(startNode(['--expose-gc', '--single-threaded-gc', ...flags, ...values]))
     await child.line(names.length - 1)
@@ -25,19 +27,33 @@ function tasksOf(names: readonly string[], scale: number) {
   }
 }
 
-async function expectCompact(names: readonly string[], scale: number): Promise<void> {
+async function expectCompact(
+  names: readonly string[],
+  scale: number,
+  ways: readonly Way[],
+): Promise<void> {
   const run = tasksOf(names, scale)
-  const [running, restored] = [await run('fill'), await run('start')]
-  names.forEach((name, i) => {
-    expect(restored[i], name).toBeGreaterThan(100_000)
-    expect(restored[i]! / running[i]!, name).toBeLessThan(1.25)
-  })
+  const running = await run('fill')
+  for (const way of ways) {
+    const restored = await run(way)
+    names.forEach((name, i) => {
+      expect(restored[i], `${way}: ${name}`).toBeGreaterThan(100_000)
+      expect(restored[i]! / running[i]!, `${way}: ${name}`).toBeLessThan(1.25)
+    })
+  }
 }
 
-describe('a restart needs at most 1.25 times the running memory', { timeout: 300_000 }, () => {
-  it('of a sample', () => expectCompact(['wide rows in a table', 'jobs with once'], 0.2))
-  it.for(Object.keys(SHAPES))('of %s', RELEASE, (name) => expectCompact([name], 1))
-})
+describe(
+  'a restored state needs at most 1.25 times the running memory',
+  { timeout: 300_000 },
+  () => {
+    it('of a sample', () =>
+      expectCompact(['wide rows in a table', 'jobs with once'], 0.2, ['start']))
+    it.for(Object.keys(SHAPES))('of %s', RELEASE, (name) =>
+      expectCompact([name], 1, ['start', 'restore', 'install']),
+    )
+  },
+)
 
 /** What a process without a state needs. */
 const IDLE_MB = 20
