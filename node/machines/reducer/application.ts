@@ -19,6 +19,7 @@ import { addFingerprint, compact, noFacts, record, type Facts } from '../common/
 import { advanceClock } from '../common/logClock.ts'
 import { FactsReader, piecesOf } from '../common/travel.ts'
 import { undecodable } from '../commandsIn.ts'
+import type { HeapWarning } from '../restoring/heapWarning.ts'
 import { DecodedCommands } from '../decodedCommands.ts'
 import { appliedWithoutCommand } from '../common/consumerPositions.ts'
 import { copyState } from '../../../lib/support/copyState.ts'
@@ -74,8 +75,7 @@ interface ApplicationOptions {
   readonly onStateAlone?: (index: Index) => void
   readonly versionCheck?: VersionCheck
   readonly recordsForms?: boolean
-  /** Gets a piece that is larger than a chunk, before it is decoded. */
-  readonly onLargePiece?: (bytes: Uint8Array) => void
+  readonly heapWarning?: Pick<HeapWarning, 'onLargePiece' | 'onEntry'> | undefined
   readonly report?: (code: string, message: string) => void
 }
 
@@ -273,6 +273,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   }
 
   readonly #applyOne: Apply<C, R> = (bytes, start, end, index, term) => {
+    this.options.heapWarning?.onEntry?.(index)
     let command: C
     try {
       command = this.commands.decode(bytes, start, end)
@@ -352,7 +353,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
       )
     }
     if (offset === 0 || this.#restoring === undefined) {
-      const decoder = new ChunkDecoder(this.options.onLargePiece)
+      const decoder = new ChunkDecoder(this.options.heapWarning?.onLargePiece)
       this.#restoring = { mark, decoder, factsReader: new FactsReader() }
       this.#finishing = undefined
     }

@@ -2,7 +2,7 @@ import type { Subscription } from 'rxjs'
 import { bytesAfter } from '../../../lib/protocol/log.ts'
 import type { State } from '../../../lib/protocol/state.ts'
 import type { Step } from '../../../lib/protocol/turn.ts'
-import type { Index } from '../../../lib/protocol/types.ts'
+import type { Index, Millis } from '../../../lib/protocol/types.ts'
 import type { Reporting } from '../../notices/notices.ts'
 import { growthOf, heapOfPiece, type Sample } from './forecast.ts'
 import type { HeapUse } from './heapUse.ts'
@@ -19,6 +19,10 @@ const MARGIN = 1.4
 
 /** A byte of a piece takes at most about this much heap. */
 const MAX_EXPANSION = 64
+
+/** A slice of a replay is judged by itself once it has applied so many entries, and has added this share of the heap. */
+const LONG_SLICE = { entries: 16, share: 0.15 }
+const LOOK_INTERVAL: Millis = 5
 
 const MIB = 2 ** 20
 
@@ -42,6 +46,8 @@ export class HeapWarning {
   #size: number | undefined
   #collections: Subscription | undefined
   #reported = 0
+  /** Set only during a replay. Call it before each command. */
+  onEntry: ((index: Index) => void) | undefined
 
   constructor(
     private readonly heap: HeapUse,
@@ -61,7 +67,25 @@ export class HeapWarning {
       phase.done +
         bytesAfter(state.log, before.appliedIndex) -
         bytesAfter(state.log, state.appliedIndex)
+    this.onEntry = restoring ? undefined : this.#watchSlice(state)
     this.#check(phase, state)
+  }
+
+  /** One batch can fill a heap, and neither a step nor the news of a collection comes before its end. */
+  #watchSlice({ appliedIndex, log }: State): (index: Index) => void {
+    const before = this.heap.lasting()
+    let due: Millis = 0
+    return (index) => {
+      const entries = index - appliedIndex
+      if (entries < LONG_SLICE.entries || performance.now() < due) return
+      due = performance.now() + LOOK_INTERVAL
+      const { limit } = this.heap
+      const grown = this.heap.lasting() - before
+      if (grown < LONG_SLICE.share * limit) return
+      const taken = this.heap.used()
+      const estimate = taken + (grown / entries) * (log.lastIndex - index)
+      if (isInDanger(taken / limit, estimate / limit)) this.#warn(estimate, 0)
+    }
   }
 
   /** A large piece is decoded in one go, so nothing can be learned from its progress. */
@@ -77,7 +101,7 @@ export class HeapWarning {
 
   end(): void {
     this.#collections?.unsubscribe()
-    this.#collections = this.#phase = this.#state = undefined
+    this.#collections = this.#phase = this.#state = this.onEntry = undefined
     this.#reported = 0
   }
 

@@ -69,6 +69,7 @@ describe('a start that runs out of heap has named a size that suffices, and says
   const cases = [
     ['table', 'snapshot', 1.5, undefined],
     ['table', 'log', 1.5, undefined],
+    ['table', 'one batch', 1.5, undefined],
     ['map', 'snapshot', 1.5, undefined],
     ['table', 'snapshot', 1.05, '0.7'],
     ['table', 'snapshot', 5, '0.7'],
@@ -79,9 +80,11 @@ describe('a start that runs out of heap has named a size that suffices, and says
       `for a ${kind} of ${share} heaps in the ${place} of ${release ?? 'this release'}`,
       releaseUnless(i === 0),
       async () => {
-        const [start, rows] = [await heapServers(kind), rowsFor(share)]
+        const start = await heapServers(kind)
         const writer = await start('a', LARGE, release)
-        await writer.ask(`put 0 ${rows}`)
+        const rows = await writer.ask(
+          `${place === 'one batch' ? 'make' : 'put 0'} ${rowsFor(share)}`,
+        )
         if (place === 'snapshot') await writer.ask('snapshot')
         const { child } = await start('a', SMALL)
         await child.exited

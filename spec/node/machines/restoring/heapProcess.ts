@@ -15,7 +15,8 @@ interface Row {
 
 /** A `Map` is one piece of a snapshot. */
 type Rows = Table<number, Row> | Map<number, Row>
-type Command = readonly [key: number, row?: Row][]
+/** With `true`, the handler makes the row. */
+type Command = readonly [key: number, row?: Row | true][]
 
 const { id, directory, peers, kind } = JSON.parse(process.argv[2]!) as {
   id: string
@@ -26,7 +27,8 @@ const { id, directory, peers, kind } = JSON.parse(process.argv[2]!) as {
 
 function apply(state: Rows, command: Command): [Rows, number] {
   let rows = state instanceof Map ? new Map(state) : state
-  for (const [key, row] of command) {
+  for (const [key, given] of command) {
+    const row = given === true ? (JSON.parse(JSON.stringify(rowOf(key))) as Row) : given
     if (rows instanceof Map) rows.set(key, row!)
     else rows = row === undefined ? rows.without(key) : rows.with(key, row)
   }
@@ -74,6 +76,14 @@ async function write(from: number, to: number, step: number, row?: typeof rowOf)
 const ORDERS: Record<string, (...numbers: number[]) => unknown> = {
   put: (from, to) => write(from, to, kind === 'map' ? 2000 : 200, rowOf),
   delete: (from, to) => write(from, to, 200),
+  // One batch of small commands.
+  async make(count) {
+    await node.ready()
+    const commandOf = (n: number): Command =>
+      Array.from({ length: 200 }, (_, i) => [200 * n + i, true])
+    await Promise.all(Array.from({ length: count / 200 }, (_, n) => node.apply(commandOf(n))))
+    return node.read(null)
+  },
   size: () => node.read(null),
   drops: () => drops,
   snapshot: () => node.promises.snapshot(),
