@@ -31,17 +31,22 @@ export type InputOperator<T, U> = (source: ObservableInput<T>) => Observable<U>
  * inOrder(createTask)     -------(ab)c|
  * ```
  *
- * An error keeps its place in that order, whatever its cause. Calls `createTask` for each subscription.
+ * An error keeps its place in that order, whatever its cause. With `outcomes`, it emits a `ValueOutcome` in place of
+ * each result or error of a value. Calls `createTask` for each subscription.
  */
 export function inOrder<T, U>(
   createTask: (scope: TaskScope) => OrderedTask<T, U>,
-  { concurrency = 1024, buffer = 65_536 }: InOrderOptions = {},
+  {
+    concurrency = 1024,
+    buffer = 65_536,
+    outcomes = false,
+  }: InOrderOptions & { readonly outcomes?: boolean } = {},
 ): InputOperator<T, U> {
   if (!(concurrency >= 1)) throw new ConfigError('concurrency', concurrency, 'at least 1')
   if (!(buffer >= 1)) throw new ConfigError('buffer', buffer, 'at least 1')
   return (source) =>
     new Observable<U>((subscriber) => {
-      const queue = new OrderedQueue(subscriber, createTask, concurrency)
+      const queue = new OrderedQueue(subscriber, createTask, { concurrency, outcomes })
       const values = pull(source, buffer, queue)
       subscriber.add(() => values.stop())
       queue.start(values)

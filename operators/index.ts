@@ -3,7 +3,9 @@ export type { InOrderOptions, InputOperator } from './inOrder.ts'
 export { leaderChanges, type LeaderChange, type LeaderChangeCause } from './leaderChanges.ts'
 export { hasType, ofType, type CommitOfType } from './ofType.ts'
 export { propose } from './propose.ts'
+export { proposeWhenDue } from './proposeWhenDue.ts'
 export { query } from './query.ts'
+export type { OutcomeOperator, ResultOperator, ValueOutcome } from './results.ts'
 export { whileLeader } from './whileLeader.ts'
 
 // The parts of a node, to build another engine from them.

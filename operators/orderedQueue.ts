@@ -7,17 +7,29 @@ import {
 } from 'rxjs'
 import type { Hold } from '../lib/boundary/hold.ts'
 import { yieldThen } from '../lib/boundary/yieldThen.ts'
+import { waitingMemory } from '../lib/codec/heap.ts'
+import { memoryOfValue } from '../lib/codec/memory.ts'
 import { isRaftError } from '../lib/protocol/errors.ts'
 import { Fifo } from '../lib/protocol/support/fifo.ts'
 import type { Millis } from '../lib/protocol/types.ts'
 import { OrderedSlot, type Slot, type SlotObserver } from './orderedSlot.ts'
 import type { PullObserver, PullSource } from './pull.ts'
-import { timeoutBefore, withUnconfirmed } from './streamErrors.ts'
+import { isStop, replacing, timeoutBefore, withUnconfirmed } from './streamErrors.ts'
+
+/** So many streams together take the memory that waiting commands may have. */
+const STREAMS = 4
+
+/** A refusal can come at once, so an endless iterable would never let the event loop turn. */
+const FAILURES_PER_TURN = 1_024
 
 export interface OrderedTask<T, U> {
   readonly begin: (slot: Slot<T, U>) => void
   /** Returns true if the task will begin the value again. Its result keeps its place. */
   recover?(slot: Slot<T, U>, error: unknown): boolean
+  /** Returns the error of a value as the subscriber gets it. */
+  explain?(error: unknown): unknown
+  /** Whether a further value would only wait. */
+  isOverloaded?(): boolean
   /** Whether values change something, so that an error must account for those without a result. */
   readonly hasEffects?: boolean
   /** How long an error waits for each earlier result. Default: for ever. */
@@ -48,6 +60,10 @@ export class OrderedQueue<T, U> implements PullObserver, SlotObserver<T, U> {
   readonly #slots = new Fifo<OrderedSlot<T, U>>()
   readonly #task: OrderedTask<T, U>
   #values: PullSource<T> | undefined
+  readonly #maxBytes = waitingMemory() / STREAMS
+  #bytes = 0
+  /** The failed values since the last pause. */
+  #failures = 0
   #isBusy = false
   #hasEnded = false
   #failure: Failure<T, U> | undefined
@@ -58,7 +74,7 @@ export class OrderedQueue<T, U> implements PullObserver, SlotObserver<T, U> {
   constructor(
     private readonly subscriber: Subscriber<U>,
     createTask: (scope: TaskScope) => OrderedTask<T, U>,
-    private readonly concurrency: number,
+    private readonly options: { readonly concurrency: number; readonly outcomes: boolean },
   ) {
     this.#task = createTask({
       add: (teardown) => subscriber.add(teardown),
@@ -114,37 +130,69 @@ export class OrderedQueue<T, U> implements PullObserver, SlotObserver<T, U> {
 
   onFailed(slot: OrderedSlot<T, U>, error: unknown): void {
     if (slot.closed) this.#failure?.open?.delete(slot)
+    else if (this.options.outcomes) return this.#keepAsOutcome(slot, error)
     else {
       const slots = [...this.#slots]
       const later = slots.slice(slots.indexOf(slot) + 1)
       for (const other of later) other.cancel()
       const open = this.#task.hasEffects ? later.filter(({ stage }) => stage === 'open') : []
-      this.#failure = { error, slot, open: new Set(open) }
+      const own = replacing(this.#task.explain?.(error) ?? error, this.#replaceable)
+      this.#failure = { error: own, slot, open: new Set(open) }
       this.#hasEnded = true
       this.#values?.stop()
     }
     this.onReadable()
   }
 
+  /** The error that was to end the stream before any stop. */
+  get #replaceable(): unknown {
+    const error = this.#failure?.error
+    return isStop(error) ? (error as Error).cause : error
+  }
+
+  #keepAsOutcome(slot: OrderedSlot<T, U>, error: unknown): void {
+    slot.failure = { error: this.#task.explain?.(error) ?? error }
+    if (isStop(error)) {
+      this.#failure ??= { error }
+      this.#values?.stop()
+    }
+    if (++this.#failures === FAILURES_PER_TURN) {
+      const resume = (): void => ((this.#failures = 0), this.onReadable())
+      yieldThen(resume, this.#task.scheduler ?? asyncScheduler)
+    }
+    this.onApplied(slot)
+  }
+
   /** Returns false if the first result is not there yet. */
   #emitFirst(): boolean {
     const { first } = this.#slots
-    if (first?.stage !== 'applied' || first.isHeld || this.closed) return false
-    this.subscriber.next(this.#slots.shift()!.result as U)
+    if (first === undefined || first.isHeld || this.closed) return false
+    if (first.stage !== 'applied' && first.failure === undefined) return false
+    this.#bytes -= this.#slots.shift()!.bytes
+    this.subscriber.next((this.options.outcomes ? outcomeOf(first) : first.result) as U)
     return true
   }
 
   /** Returns false if enough values are in flight, or none is there to begin. */
   #beginNext(): boolean {
-    if (this.#slots.length >= this.concurrency || this.#hasEnded || this.closed) return false
+    if (this.#isFull || this.#hasEnded || this.closed) return false
     const next = this.#values?.readNext()
     if (next === undefined) return false
     // An iterator runs the application's code, which may have stopped the node.
     if (this.#failure?.slot !== undefined) return true
     const slot = new OrderedSlot<T, U>(next.value, this)
     this.#slots.push(slot)
+    if (this.#values!.isLazy) this.#bytes += slot.bytes = bytesOf(slot.value)
     slot.attempt(this.#task.begin)
     return true
+  }
+
+  get #isFull(): boolean {
+    if (this.#slots.length >= this.options.concurrency) return true
+    if (this.#values?.isLazy !== true) return false
+    // The node counts encoded bytes, which also covers the objects of classes.
+    if (this.#bytes >= this.#maxBytes || this.#task.isOverloaded?.()) return true
+    return this.#failures >= FAILURES_PER_TURN
   }
 
   #errorWhenDue(failure: Failure<T, U>): void {
@@ -181,5 +229,19 @@ export class OrderedQueue<T, U> implements PullObserver, SlotObserver<T, U> {
     const slots = this.#task.hasEffects ? [...this.#slots] : []
     for (const slot of slots) slot.cancel()
     return slots.findLastIndex(({ stage }) => stage !== 'none') + 1
+  }
+}
+
+const outcomeOf = <T, U>({ value, result, failure, stage }: OrderedSlot<T, U>) =>
+  failure === undefined
+    ? { value, ok: true, result }
+    : { value, ok: false, error: failure.error, outcome: stage }
+
+/** The codec reports a value that contains itself, or whose getter throws. */
+function bytesOf(value: unknown): number {
+  try {
+    return memoryOfValue(value) || 0
+  } catch {
+    return 0
   }
 }

@@ -26,6 +26,10 @@ export class OrderedSlot<T, U> implements Slot<T, U>, Retrying<T> {
   [PASSAGE]: Retrying<T>[typeof PASSAGE] = undefined;
   [ATTEMPT]: Attempt | undefined = undefined
   result: U | undefined
+  /** With `outcomes`: the error that is emitted in place of a result. */
+  failure: { readonly error: unknown } | undefined
+  /** The memory that the value takes, if that counts. */
+  bytes = 0
   /** The last two are the outcomes of a value that has failed or was cancelled. */
   stage: 'open' | 'applied' | 'none' | 'unknown' = 'open'
   /** Whether its result waits for the selectors of the node. */

@@ -4,6 +4,8 @@ import { Fifo } from '../lib/protocol/support/fifo.ts'
 
 /** A source that is read at the speed of its reader. */
 export interface PullSource<T> {
+  /** Whether reading may create the values, so that reading less saves memory. */
+  readonly isLazy: boolean
   /** Allows `readNext`. */
   start(): void
   /** Returns `undefined` if no value is there. Then `onReadable` tells when to try again. */
@@ -43,6 +45,7 @@ const isAsyncIterable = <T>(source: unknown): source is AsyncIterable<T> =>
 function pullIterable<T>(source: Iterable<T>, observer: PullObserver): PullSource<T> {
   let iterator: Iterator<T> | undefined
   return {
+    isLazy: !Array.isArray(source),
     start: () => {
       iterator = source[Symbol.iterator]()
       observer.onReadable()
@@ -89,6 +92,7 @@ function pullAsync<T>(source: AsyncIterable<T>, observer: PullObserver): PullSou
     )
   }
   return {
+    isLazy: true,
     start: () => {
       iterator = source[Symbol.asyncIterator]()
       request()
@@ -125,6 +129,7 @@ function pullPushed<T>(
   // Unlike a subscription, this also stops a source that emits during `subscribe`.
   const stop$ = new Subject<void>()
   return {
+    isLazy: false,
     start: () => {
       const complete = (): void => {
         isComplete = true

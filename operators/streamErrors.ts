@@ -1,4 +1,5 @@
 import { CommandFailed, isRaftError, messageOf, Timeout } from '../lib/protocol/errors.ts'
+import { codeOf } from '../lib/protocol/errors/raftError.ts'
 import type { Millis } from '../lib/protocol/types.ts'
 
 /** The error of a value whose result did not come while its stream was ending with `cause`. */
@@ -13,9 +14,32 @@ export function withUnconfirmed(cause: unknown, unconfirmed: number): unknown {
   const error = isRaftError(cause) ? cause : new CommandFailed(0, cause)
   const values = unconfirmed === 1 ? 'The value' : `Any of the ${unconfirmed} values`
   const message = `${error.message}. ${values} after the last result of the stream may have taken effect, or may yet`
-  // A copy, because a node gives one error to many callers.
-  const copy = new Error(message, 'cause' in error ? { cause: error.cause } : undefined)
+  return Object.assign(copyOf(error, message), { outcome: 'unknown', unconfirmed })
+}
+
+export const withAdvice = (error: Error, advice: string): Error =>
+  copyOf(error, `${error.message}. ${advice}`)
+
+/** Whether the node or client takes no more calls. */
+export const isStop = (error: unknown): boolean =>
+  codeOf(error) === 'stopped' || codeOf(error) === 'closed'
+
+/** Keeps the error with which a stream was about to end, if a stop replaces it. The cause of a failed node counts for more. */
+export function replacing(error: unknown, cause: unknown): unknown {
+  if (cause === undefined || !isStop(error) || isStop(cause)) return error
+  const stop = error as Error
+  if (stop.cause !== undefined) return stop
+  return copyOf(
+    stop,
+    `${stop.message}, and the stream was about to end with "${messageOf(cause)}"`,
+    { cause },
+  )
+}
+
+/** A node gives one error to many callers, so a stream changes only a copy. */
+function copyOf(error: Error, message: string, options: ErrorOptions = error): Error {
+  const copy = new Error(message, options)
   Object.setPrototypeOf(copy, Object.getPrototypeOf(error) as object)
   const stack = error.stack?.replace(error.message, () => message)
-  return Object.assign(copy, error, { message, stack, outcome: 'unknown', unconfirmed })
+  return Object.assign(copy, error, { message, stack })
 }

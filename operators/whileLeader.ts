@@ -1,4 +1,6 @@
 import {
+  catchError,
+  defer,
   distinctUntilChanged,
   EMPTY,
   endWith,
@@ -7,11 +9,15 @@ import {
   of,
   switchMap,
   take,
+  takeUntil,
   type Observable,
   type ObservableInput,
   type OperatorFunction,
 } from 'rxjs'
+import { boundaryOf } from '../lib/boundary/boundary.ts'
 import { guarded } from '../lib/boundary/operatorRows.ts'
+import { wholeOf, type AnyPart } from '../lib/boundary/part.ts'
+import { codeOf } from '../lib/protocol/errors/raftError.ts'
 import type { RaftNode, RoleStatus } from '../lib/types/node.ts'
 import type { Term } from '../lib/protocol/types.ts'
 
@@ -28,9 +34,10 @@ type Node = Pick<RaftNode<never, unknown>, 'role$' | 'status$' | 'tools'>
  * ```
  *
  * `work` gets the term as a fencing token, because another leader may begin its work a moment before this one is
- * unsubscribed. Completes when the node stops, and errors with the node and with `work`.
+ * unsubscribed. A stop unsubscribes from the work before it refuses calls. Completes when the node has stopped, and
+ * errors with the node and with `work`.
  */
-export function whileLeader<T>(node: Node, work: Work<T>): Observable<T>
+export function whileLeader<T>(node: Node | AnyPart, work: Work<T>): Observable<T>
 /**
  * Runs `work` from each election of this server until it steps down. **The state may still lack the commands of the last
  * leader.** If `work` reads the state, use `whileLeader(node, work)`.
@@ -49,13 +56,30 @@ export function whileLeader<T>(node: Node, work: Work<T>): Observable<T>
  */
 export function whileLeader<T>(work: Work<T>): OperatorFunction<RoleStatus, T>
 export function whileLeader<T>(
-  ...args: [Node, Work<T>] | [Work<T>]
+  ...args: [Node | AnyPart, Work<T>] | [Work<T>]
 ): Observable<T> | OperatorFunction<RoleStatus, T> {
-  const [node, work] = args
-  if (typeof node === 'function') return duringTerms(node)
-  const once = (term: Term) => logApplied(node).pipe(switchMap(() => work!(term)))
-  return guarded('whileLeader', args as [Node, Work<T>], node.role$.pipe(duringTerms(once)))
+  const [target, ...rest] = args
+  if (typeof target === 'function')
+    return (role$) =>
+      // Released marbles show this work during a stop, so only a refusal ends it.
+      role$.pipe(duringTerms((term) => defer(() => target(term)).pipe(exceptRefusal(role$))))
+  const node = wholeOf<Node>(target)
+  const once = (term: Term) =>
+    logApplied(node).pipe(
+      switchMap(() => rest[0]!(term)),
+      takeUntil(boundaryOf(node)?.timing.refusing$ ?? EMPTY),
+      exceptRefusal(node),
+    )
+  return guarded('whileLeader', [node, ...rest], node.role$.pipe(duringTerms(once)))
 }
+
+/** A node that leaves transfers its leadership first, so a stop can refuse a call with either error. */
+const exceptRefusal = <T>(owner: object) =>
+  catchError<T, Observable<never>>((error: unknown) => {
+    const isRefusal = codeOf(error) === 'stopped' || codeOf(error) === 'not-leader'
+    if (isRefusal && boundaryOf(owner)?.timing.isStopping?.()) return EMPTY
+    throw error
+  })
 
 /** The tools of a handle of `rxraft/thread` have no steps, so they ask the thread. */
 interface InThread {

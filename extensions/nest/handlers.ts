@@ -1,5 +1,5 @@
 import { Logger } from '@nestjs/common'
-import { tap, type Observable } from 'rxjs'
+import { noop, tap, type Observable } from 'rxjs'
 import { ConfigError, messageOf, partsOf } from 'rxraft'
 import { printable } from 'rxraft/internal'
 import { checkCoordination, type AttemptResult } from 'rxraft/coordination'
@@ -7,11 +7,15 @@ import type { Handler } from './discover.ts'
 import { combinedOf, type Server } from './server.ts'
 
 /** The cold streams that run the handlers. Rejects with `ConfigError`, which has the handler's place. */
-export const streamsOf = (
+export async function streamsOf(
   handlers: readonly Handler[],
   server: Server,
-): Promise<Observable<unknown>[]> =>
-  Promise.all(handlers.map((handler) => streamOf(handler, server)))
+): Promise<Observable<unknown>[]> {
+  // A consumer that waited for this check without a subscriber would get a warning. `streamOf` reports its error.
+  if (handlers.some(({ kind }) => kind !== 'Consumer'))
+    await checkCoordination(server.node).catch(noop)
+  return Promise.all(handlers.map((handler) => streamOf(handler, server)))
+}
 
 async function streamOf(handler: Handler, server: Server): Promise<Observable<unknown>> {
   try {

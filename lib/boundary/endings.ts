@@ -1,12 +1,17 @@
-import { mergeMap, Observable, timer, type SchedulerLike, type Subscriber } from 'rxjs'
-import { Stopped } from '../protocol/errors.ts'
-import { codeOf } from '../protocol/errors/raftError.ts'
+import {
+  mergeMap,
+  Observable,
+  timer,
+  type Observer,
+  type SchedulerLike,
+  type Subscriber,
+} from 'rxjs'
 import type { Millis } from '../protocol/types.ts'
+import { captureContext } from '../support/asyncContext.ts'
 import type { Copy } from './copies.ts'
 import { Delivery } from './delivery.ts'
 import type { Hold } from './hold.ts'
 import { Throttle } from './throttle.ts'
-import { afterTurn, yieldThen } from './yieldThen.ts'
 
 /** The rest of an endless loop of failures. */
 const REST_MS = 50
@@ -29,25 +34,21 @@ const resolved = Promise.resolve()
 
 /** Decides how and when the Observables and promises of one node or client end. It never delays a beginning, so commands keep their order. */
 export class Endings {
-  /** Whether the failure of the node has reached a subscriber or a caller. */
-  #hasDeliveredFailure = false
-  #hasPromised = false
-  readonly #failures: Throttle
+  protected hasPromised = false
+  protected readonly failures: Throttle
   /** A node without disk and peers answers within microtasks, so a loop of successes can starve the event loop too. */
-  readonly #answers: Throttle
+  protected readonly answers: Throttle
   #isCounted = false
   /** Grows with each microtask that follows a call. */
   #microtask = 0
-  /** Whether a promise has got `Overloaded` since the last drain. */
-  #hasRejected = false
 
   constructor(
-    private readonly scheduler: SchedulerLike,
-    private readonly failure: () => ErrorOptions | undefined,
+    protected readonly scheduler: SchedulerLike,
+    protected readonly failure: () => ErrorOptions | undefined = () => undefined,
     private readonly hold?: Hold,
   ) {
-    this.#failures = new Throttle(scheduler, REST_MS)
-    this.#answers = new Throttle(scheduler)
+    this.failures = new Throttle(scheduler, REST_MS)
+    this.answers = new Throttle(scheduler)
   }
 
   observable<T>(source$: Observable<T>, ending: Ending): Observable<T> {
@@ -76,46 +77,21 @@ export class Endings {
 
   /** Takes a promise whose errors have passed `rejection`. */
   throttled<T>(promise: Promise<T>): Promise<T> {
-    this.#hasPromised = true
+    this.hasPromised = true
     this.#countCall()
-    if (!this.#answers.isFull) return promise
-    const nextTurn = new Promise<void>((resolve) => this.#answers.pass(resolve))
+    if (!this.answers.isFull) return promise
+    const nextTurn = new Promise<void>((resolve) => this.answers.pass(resolve))
     return promise.finally(() => nextTurn)
   }
 
   /** Returns the error with which the promise of a call rejects. */
   rejection(error: unknown): unknown {
-    this.#hasRejected ||= codeOf(error) === 'overloaded'
-    return this.#errorOf(error, true)
+    return error
   }
 
-  /** Runs `work` once the refusals of this turn have reached their callers, if some may be late. */
-  afterRefusals(work: () => void): void {
-    const later = (): void => yieldThen(work, this.scheduler)
-    const full = [this.#failures, this.#answers].filter(({ isFull }) => isFull)
-    for (const throttle of full) throttle.pass(later)
-    // A rejection takes some microtasks.
-    yieldThen(() => {
-      const hasRejected = this.#hasRejected
-      this.#hasRejected = false
-      if (hasRejected) work()
-    }, this.scheduler)
-  }
-
-  /** Runs `work` in the next turn, unless the failure of the node has reached the application by then. */
-  unlessFailureIsDelivered(work: () => void): void {
-    const check = (): void => void (this.#hasDeliveredFailure || work())
-    // Virtual time passes without the microtasks in which a promise rejects.
-    this.scheduler.schedule(() => (this.#hasPromised ? afterTurn(check) : check()))
-  }
-
-  /** Returns the error that the application gets. The state of a failed node throws the bare cause at its readers. */
-  #errorOf(error: unknown, isCall: boolean): unknown {
-    const failure = this.failure()
-    if (failure === undefined) return error
-    this.#hasDeliveredFailure = true
-    if (isCall) return error === failure.cause ? new Stopped('unknown', failure) : error
-    return error instanceof Stopped && error.cause === failure.cause ? failure.cause : error
+  /** Returns the error that the application gets. */
+  protected errorOf(error: unknown, _isCall: boolean): unknown {
+    return error
   }
 
   readonly #failCall = (error: unknown): never => {
@@ -123,14 +99,14 @@ export class Endings {
   }
 
   readonly #failStream = (error: unknown): never => {
-    throw this.#errorOf(error, false)
+    throw this.errorOf(error, false)
   }
 
   /** Counts calls that follow from one another. Those of a burst come before the next microtask, and count once. */
   #countCall(): void {
     if (this.#isCounted) return
     this.#isCounted = true
-    this.#answers.count()
+    this.answers.count()
     void resolved.then(this.#uncount)
   }
 
@@ -147,7 +123,7 @@ export class Endings {
   ): void {
     const copy = copier?.() as ((value: T) => T) | undefined
     const delivery = new Delivery(subscriber)
-    const answers = this.#answers
+    const answers = this.answers
     const begunIn = this.#microtask
     const mayWait = isCall || (!isHot && answers.isFull)
     let isEarly = true
@@ -159,16 +135,17 @@ export class Endings {
     }
     const error = (error: unknown): void => {
       failures.count++
-      delivery.error(this.#errorOf(error, isCall), this.#failures)
+      delivery.error(this.errorOf(error, isCall), this.failures)
     }
     const complete = (): void => {
       const failure = isCall ? undefined : this.failure()
       if (failure !== undefined) error(failure.cause)
-      else if (isEarly) delivery.complete(isCall ? answers : this.#failures)
+      else if (isEarly) delivery.complete(isCall ? answers : this.failures)
       // The engine handles what a step causes in the same microtask.
       else delivery.complete(answers.isFull || begunIn === this.#microtask ? answers : undefined)
     }
-    const observer = { next, error, complete }
+    const notified = { next, error, complete }
+    const observer = isCall ? inPresentContext(notified) : notified
     this.#countCall()
     if (!isCall && this.failure() !== undefined) return complete()
     // A source that emits during the subscription must see at once that the subscriber has left.
@@ -177,5 +154,15 @@ export class Endings {
       return source$.subscribe(own)
     }).subscribe(isCall && this.hold ? this.hold.observer(observer, () => isEarly) : observer)
     isEarly = false
+  }
+}
+
+/** A cold call belongs to its subscriber, so it answers in that subscriber's context, as after `await`. */
+function inPresentContext<T>({ next, error, complete }: Observer<T>): Observer<T> {
+  const inContext = captureContext()
+  return {
+    next: (value) => inContext(next, value),
+    error: (cause: unknown) => inContext(error, cause),
+    complete: () => inContext(complete, undefined),
   }
 }

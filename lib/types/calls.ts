@@ -19,6 +19,16 @@ export interface Typed<T> {
   readonly '~types'?: T
 }
 
+/** Carries the calls of a node, a part or a client to the operators. */
+export interface HasCalls<C extends Call, Q extends Call> {
+  /**
+   * Has no value. With `object`, it plays no part in whether one node fits the type of another.
+   *
+   * @hidden
+   */
+  readonly '~calls'?: { readonly commands: C; readonly queries: Q } | object
+}
+
 /** Options whose machine may be {@link Typed}. For a plain machine, `T` is `unknown`. */
 export interface WithTypes<T> {
   readonly machine: object & Typed<T>

@@ -1,7 +1,7 @@
 import type { Observable } from 'rxjs'
 import type { AwaitableCalls, NodePromises, ProposalResult, ReadOptions } from './awaitable.ts'
 import type { AsTypes, Call, Checked, DeclaredIn, IfTyped, MachineTypes } from './calls.ts'
-import type { ResultFor, TypesOf } from './calls.ts'
+import type { HasCalls, ResultFor, TypesOf } from './calls.ts'
 import type { Applied, ApplyOptions, ProposalProgress, ProposeOptions } from './node.ts'
 import type { QueryOptions, RaftNode, SubmitObserver, SubmitOptions } from './node.ts'
 import type { CommitWithResult, ConsumeOptions, Feed, FollowedCommit } from './streams.ts'
@@ -13,7 +13,7 @@ type ConsumedBy<C extends Call> = C extends unknown
   : never
 
 /** The members of a node, or of a part, whose types depend on the `type` of a command or query. */
-export interface TypedCalls<S, C extends Call, Q extends Call> {
+export interface TypedCalls<S, C extends Call, Q extends Call> extends HasCalls<C, Q> {
   /**
    * Applies a command once and resolves with its result: see {@link RaftNode.apply}. Also rejects with `InvalidCommand`.
    *

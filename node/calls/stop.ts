@@ -6,6 +6,7 @@ import {
   filter,
   from,
   lastValueFrom,
+  ReplaySubject,
   retry,
   switchMap,
   take,
@@ -53,6 +54,12 @@ type Stopping = Pick<
   'id' | 'scheduler' | 'transfer' | 'leader$' | 'snapshot'
 >
 
+/** Whether a stop refuses new commands and queries, and the signal that comes before the first refusal. */
+export interface Refusing {
+  readonly isRefusing: () => boolean
+  readonly refusing$: Observable<void>
+}
+
 /**
  * Creates `node.stop`. From then on new commands and queries fail without effect, so that those under way can end. They
  * pass while the stop waits for work, because nothing tells the calls of that work from others.
@@ -60,14 +67,22 @@ type Stopping = Pick<
 export function createStop(node: () => Stopping, context: StopContext) {
   let stopped: Promise<void> | undefined
   let isStopping = false
+  const refusing$ = new ReplaySubject<void>(1)
+  const announce = (): void => (refusing$.next(), refusing$.complete())
   return {
-    isRefusing: (): boolean => isStopping && !context.work.isAwaited,
+    refusing$,
+    isRefusing: (): boolean => {
+      if (!isStopping || context.work.isAwaited) return false
+      // The stop polls, so a call can be the first to find that the work has ended.
+      announce()
+      return true
+    },
     stop: async ({ timeout = CLOSE_MS, snapshot = false }: StopOptions = {}): Promise<void> => {
       checkStopTimeout(timeout)
       // A task may call `stop()` while the first call begins it.
       if (isStopping) return Promise.resolve().then(() => stopped)
       isStopping = true
-      stopped = lastValueFrom(stop(node(), context, { timeout, snapshot }), {
+      stopped = lastValueFrom(stop(node(), context, { timeout, snapshot }, announce), {
         defaultValue: undefined,
       })
       return stopped
@@ -79,6 +94,7 @@ function stop(
   node: Stopping,
   context: StopContext,
   { timeout, snapshot }: Required<StopOptions>,
+  beforeRefusals: () => void,
 ): Observable<never> {
   const { core, work } = context
   const { scheduler } = node
@@ -94,6 +110,7 @@ function stop(
   return concat(
     work.finish(timeout - Math.min(CLOSE_MS, timeout / 2)).pipe(takeUntil(handOver$)),
     defer(() => {
+      beforeRefusals()
       work.close()
       return close(node, context, { timeout: Math.max(1, deadline - scheduler.now()), snapshot })
     }),

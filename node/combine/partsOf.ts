@@ -2,6 +2,7 @@ import { filter, map } from 'rxjs'
 import { boundaryOf } from '../../lib/boundary/boundary.ts'
 import { PART_ROWS } from '../../lib/boundary/nodeRows.ts'
 import { innerOf } from '../../lib/boundary/operatorRows.ts'
+import { linkOf, PART, type PartLink } from '../../lib/boundary/part.ts'
 import { ownerOf as nodeOwner } from '../calls/withBoundary.ts'
 import { ConfigError } from '../../lib/protocol/errors.ts'
 import { isDurable } from '../../lib/options/checks.ts'
@@ -108,18 +109,32 @@ export function partsOf<P extends Parts>(
       (isDurable(parts[name]) || parts[name]!.version === undefined ? undefined : [])
     const versionAt = (version: number) =>
       own === undefined ? version : ownVersion({ upgrades: own }, version)
+    const narrow: PartLink['narrow'] = (all$) =>
+      all$.pipe(
+        filter(({ command }) => owns(command)),
+        map((commit) => ({ ...commit, command: unwrap(commit.command) })),
+      )
     const part: PlainPart<Part> = {
       ...partStreams(node as NodePart<Part>, { wrap, unwrap, owns, stateOf, versionAt }),
       apply: (command, options) => node.apply(wrap(command), options),
       propose: (command, options) => node.propose(wrap(command), options),
       query: (query, options) => node.query(wrap(query), options),
       read: (query, options) => readOf(innerOf(node, 'query'))(wrap(query), options),
-      commits$: commits$.pipe(
-        filter(({ command }) => owns(command)),
-        map((commit) => ({ ...commit, command: unwrap(commit.command) })),
-      ),
+      commits$: narrow(commits$),
     }
-    return boundary?.guard(nodeOwner(boundary), PART_ROWS, part) ?? part
+    const guarded = boundary?.guard(nodeOwner(boundary), PART_ROWS, part) ?? part
+    return Object.assign(guarded, { [PART]: linkTo(node, { wrap, narrow }) })
   }
   return Object.fromEntries(names.map((name) => [name, partOf(name)]))
+}
+
+/** A part may be a combined machine itself. */
+function linkTo(node: object, { wrap, narrow }: Omit<PartLink, 'node'>): PartLink {
+  const outer = linkOf(node)
+  if (outer === undefined) return { node, wrap, narrow }
+  return {
+    node: outer.node,
+    wrap: (command) => outer.wrap(wrap(command)),
+    narrow: (all$) => narrow(outer.narrow(all$)),
+  }
 }

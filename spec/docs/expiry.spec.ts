@@ -1,9 +1,8 @@
 // Runs the code of the page about expiry on three servers, in virtual time.
 import { compileFunction } from 'node:vm'
 import { transformSync } from 'esbuild'
-import * as rxjs from 'rxjs'
 import { defineMachine, type Machine } from 'rxraft'
-import { whileLeader } from 'rxraft/operators'
+import { proposeWhenDue } from 'rxraft/operators'
 import { Table } from 'rxraft/table'
 import { seeded } from 'rxraft/testing'
 import { expect, it, onTestFinished } from 'vitest'
@@ -33,11 +32,10 @@ function start() {
     indexes: ['until'],
   })
   const now = () => cluster.clock.now()
-  const timer = (ms: number) => rxjs.timer(ms, cluster.clock)
   const options = { members: [...'abc'], random: seeded(1), priorities: { a: 9 }, now }
   for (const id of 'abc') {
     const node = cluster.restart(id, { ...options, machine: { ...declared, initial } })
-    const scope = { ...rxjs, timer, Date: { now }, whileLeader, node }
+    const scope = { proposeWhenDue, node }
     evaluate(between('const firstDue$', 'await node.apply'), scope)
   }
   const seen = { size: NaN, sweeps: 0, isLedByA: false }

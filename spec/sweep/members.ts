@@ -197,6 +197,12 @@ const ROWS: Record<OwnerName, Rows> = {
       isBorrowed: true,
       use: (operator: OperatorFunction<unknown, unknown>) => operator(of(put(), put())),
     },
+    proposeWhenDue: {
+      kind: 'events',
+      args: ({ node }) => [node, put()],
+      isBorrowed: true,
+      use: (operator: OperatorFunction<number, unknown>) => operator(of(0)),
+    },
     'propose with forward': {
       kind: 'call',
       args: ({ node }) => [node],

@@ -5,6 +5,7 @@ import type {
   AsTypes,
   Call,
   Checked,
+  HasCalls,
   IfTyped,
   ResultFor,
   TypesOf,
@@ -126,7 +127,8 @@ export interface TypedClient<C extends Call, Q extends Call>
   extends
     Omit<Client<C['logged'], never, never, never>, 'propose' | 'query'>,
     ConnectedClient,
-    ReconnectingClient {
+    ReconnectingClient,
+    HasCalls<C, Q> {
   /** Has the command applied once, and resolves with its result. */
   apply<G extends C['input']>(
     command: Checked<G, C['input']>,

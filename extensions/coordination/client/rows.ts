@@ -9,7 +9,12 @@ import type { Shared } from './shared.ts'
 
 /** A method with so many parameters before its options. */
 const promise = (takes: number): BoundaryRow => ({ kind: 'promise', takes, hasOptions: true })
-const stream = (takes: number): BoundaryRow => ({ kind: 'stream', takes, hasOptions: true })
+const service = (takes: number): BoundaryRow => ({
+  kind: 'stream',
+  takes,
+  hasOptions: true,
+  isService: true,
+})
 
 const VIEW: BoundaryRow = { kind: 'stream', instead: 'await firstValueFrom() of it' }
 
@@ -19,14 +24,14 @@ const LOCK: BoundaryRows<Lock> = {
   holder$: VIEW,
 }
 
-const LEADER: BoundaryRows<Leadership> = { run: stream(1), holder$: VIEW }
+const LEADER: BoundaryRows<Leadership> = { run: service(1), holder$: VIEW }
 
 const QUEUE: BoundaryRows<Queue<unknown>> = {
   add: promise(1),
   addOnce: promise(1),
   addAll: promise(1),
-  repeat: stream(3),
-  work: stream(1),
+  repeat: service(3),
+  work: service(1),
   result: promise(1),
   watch: { kind: 'stream', takes: 1, instead: 'await queue.result() instead' },
   events$: { kind: 'stream', copies: 'value' },
@@ -57,7 +62,7 @@ const SHARED: BoundaryRows<Shared<unknown>> = {
 }
 
 export const COORDINATOR_ROWS = {
-  schedule: { ...stream(2), members: { run: stream(1) } },
+  schedule: { ...service(2), members: { run: service(1) } },
   unschedule: promise(1),
   lock: { kind: 'plain', takes: 1, members: LOCK },
   leader: { kind: 'plain', takes: 1, members: LEADER },

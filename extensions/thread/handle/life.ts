@@ -1,5 +1,5 @@
-import { defer, EMPTY, noop, Observable, ReplaySubject, share } from 'rxjs'
-import { Boundary } from '../../../lib/boundary/boundary.ts'
+import { defer, EMPTY, merge, noop, Observable, ReplaySubject, share } from 'rxjs'
+import { NodeBoundary } from '../../../lib/boundary/nodeBoundary.ts'
 import { copierOf } from '../../../lib/boundary/copies.ts'
 import { SelfWaits } from '../../../lib/boundary/selfWaits.ts'
 import type { Codec } from '../../../lib/codec.ts'
@@ -12,10 +12,11 @@ import type { Facts } from '../link/shapes.ts'
 
 /** What the application knows of its node's end, and the calls that depend on that. */
 export class Life {
-  readonly boundary: Boundary
+  readonly boundary: NodeBoundary
   readonly #ending$ = new ReplaySubject<void>(1)
   readonly ending$ = this.#ending$.asObservable()
   hasEnded = false
+  isStopping = (): boolean => false
   /** Whether commands of `submit` are under way. */
   hasCommands = (): boolean => false
 
@@ -25,14 +26,17 @@ export class Life {
     codec: Codec<unknown>,
   ) {
     const recode = (command: unknown) => codec.decode(new Uint8Array(codec.encode(command)))
-    this.boundary = new Boundary({
+    const refusing$ = new ReplaySubject<void>(1)
+    this.boundary = new NodeBoundary({
       scheduler,
       strict: facts.strict,
       timeouts: facts.timeouts,
       failure: () => caller.errors.failure,
+      isStopping: () => this.hasEnded || this.isStopping(),
       isStopped: () => this.hasEnded,
       // Before the end, the node itself refuses.
       isRefusing: () => this.hasEnded,
+      refusing$: merge(refusing$, this.ending$),
       report: this.report,
       copierOf: (row) => copierOf(row, recode),
       selfWaits: new SelfWaits(scheduler, (message) => this.report('stop-cut-short', message)),
@@ -41,6 +45,7 @@ export class Life {
       this.#end(failure && { cause: caller.errors.unpack(failure.cause) })
       caller.cancel(id)
     }
+    caller.open(['refusing$'], { next: () => refusing$.next(), error: noop, complete: noop })
     const id = caller.open(['ending$'], { next, error: noop, complete: noop })
   }
 

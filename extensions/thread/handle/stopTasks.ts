@@ -17,6 +17,7 @@ export class StopTasks {
   readonly #waiting = new Map<Subscription, () => void>()
 
   constructor(private readonly life: Life) {
+    life.isStopping = () => this.isStopping
     const handle = (): void => {
       this.isStopping = true
       for (const begin of this.#waiting.values()) begin()

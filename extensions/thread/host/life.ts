@@ -1,4 +1,4 @@
-import { defer, NEVER, noop, Observable, Subject } from 'rxjs'
+import { defer, NEVER, noop, Observable, Subject, take } from 'rxjs'
 import type { Boundary } from '../../../lib/boundary/boundary.ts'
 import type { Millis } from '../../../lib/protocol/types.ts'
 import type { TaskKind } from '../../../node/calls/work.ts'
@@ -33,6 +33,8 @@ export const lifeOf = (node: AnyReplica, boundary: Boundary, callee: Callee, tur
       }
       return node.onStop(Object.assign(task, { title }))
     }),
+
+  refusing$: boundary.timing.refusing$!.pipe(take(1)),
 
   beforeClose$: turns.handled<null>(
     (handle) => new Observable(() => node.tools.beforeClose(defer(() => handle(null)))),

@@ -197,8 +197,8 @@ compiles('what takes a node takes that of a defined machine', async () => {
   void serveClients(node, { cluster: '', listen: '' })
   void whileLeader(node, () => of(1))
   void commitsFrom(node, 1)
-  expectTypeOf(of(deposit).pipe(propose(node))).toEqualTypeOf<Observable<number | 'booked'>>()
-  expectTypeOf(of(balance).pipe(query(node))).toEqualTypeOf<Observable<number | string[]>>()
+  expectTypeOf(of(deposit).pipe(propose(node))).toEqualTypeOf<Observable<'booked'>>()
+  expectTypeOf(of(balance).pipe(query(node))).toEqualTypeOf<Observable<number>>()
   machineLaws(it, firstBank, { commands: [deposit], queries: [balance] })
 })
 

@@ -1,5 +1,6 @@
 import { firstValueFrom, lastValueFrom } from 'rxjs'
 import { defineMachine, msgpack, type Notice, type NoState, type NotLeader } from 'rxraft'
+import { proposeWhenDue } from 'rxraft/operators'
 import { expect, onTestFinished } from 'vitest'
 import * as z from 'zod'
 import { gotError, gotNotice, outcomeOf, type Remedy } from '../remedy.ts'
@@ -281,6 +282,22 @@ export const calls: Remedy[] = [
       await s.have(1, 'b')
       s.start('a')
       await s.have(1)
+    },
+  },
+  {
+    title: 'a due command that keeps failing is applied once its code is corrected',
+    advice: { 'notice due-work-failed': 'Deploy corrected code' },
+    async follow() {
+      const s = await running('a', { machine: buggy })
+      const propose = (command: number) =>
+        s
+          .node('a')
+          .select((total) => (total === 1 ? 0 : undefined))
+          .pipe(proposeWhenDue(s.node('a'), command))
+      propose(13).subscribe()
+      await s.logs('a', 'due-work-failed')
+      s.start('a')
+      expect(await s.done(firstValueFrom(propose(12)))).toBe(13)
     },
   },
   {
