@@ -54,7 +54,7 @@ const CLOCK_POLL_MS = 1_000
  * Commands are 10 ms apart, and up to a second while the time stays the same. A command that fails, and a time that is
  * no number, log `due-work-failed`. Completes when the node stops, and errors with the node and with the source.
  */
-export function proposeWhenDue<C extends Call, G extends C['input']>(
+export function proposeWhenDue<C extends Call, const G extends C['input']>(
   node: HasCalls<C, Call> & { readonly connection$?: never },
   command: Checked<G, C['input']>,
 ): InputOperator<DueTime, ResultFor<C, G>>
