@@ -1,5 +1,5 @@
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import { firstValueFrom, lastValueFrom, Subscription } from 'rxjs'
+import { filter, firstValueFrom, lastValueFrom, Subscription } from 'rxjs'
 import { memory } from 'rxraft/storage/memory'
 import { network } from 'rxraft/transport/memory'
 import { describe, expect, it, onTestFinished } from 'vitest'
@@ -187,5 +187,21 @@ it.each(['0.5', '0.6', '0.7'] as const)(
     wire.moveTo(addresses[1]!)
     expect([await repeated, await clientOf(old, addresses).add(3)]).toEqual(['xx', 'xxx'])
     expect(await Promise.all(nodes.map((node) => node.read('')))).toEqual([3, 3, 3])
+  },
+)
+
+it.each(['0.5', '0.7'] as const)(
+  'a client reconnects to servers of %s, and names their refusal',
+  async (release) => {
+    const { addresses } = await clusterOf(release)
+    const { client, add } = clientOf(today, addresses)
+    await add(1)
+    const before = add(1)
+    client.reconnect()
+    expect(await Promise.all([before, add(1)])).toEqual(['counted to 2', 'counted to 3'])
+    const stranger = today.connect({ servers: addresses, cluster: 'bank' })
+    onTestFinished(() => stranger.close())
+    const refused$ = stranger.connection$.pipe(filter(({ state }) => state === 'refused'))
+    expect((await firstValueFrom(refused$)).code).toBe('cluster')
   },
 )

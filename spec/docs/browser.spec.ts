@@ -7,7 +7,7 @@ import { freePorts } from '../../tools/rig/ports.ts'
 import { findChromium } from '../e2e/browser/chromium.ts'
 import { forTest } from '../support/forTest.ts'
 import { blocksOf } from './blocks.ts'
-import { folderWith, remove, start } from './run.ts'
+import { folderWith, remove, run, start } from './run.ts'
 
 const executablePath = findChromium()
 
@@ -28,9 +28,23 @@ const attemptsAs = (user: string) => `Promise.all([
 const LOGOUT = `
 server.prependListener('request', ({ url }) => url === '/logout' && users.clear())`
 
-it('the checks in the guide are those of the page that runs here', () => {
-  const { code } = blocksOf('docs/guide/clients.md').find(({ marks }) => marks.includes('excerpt'))!
-  expect(saved('server.mjs')).toContain(code)
+it("the guide's server and page take the user from the login", async () => {
+  const [port] = await freePorts(1)
+  const [server, page] = blocksOf('docs/guide/clients.md').map(({ code }) => code)
+  const { stdout, stderr } = await run(`${server!.replace('3000', String(port))}
+    users.set('secret', 'ann')
+    ${page!
+      .replace(/^import type .*/m, '')
+      .replace(/^declare .*/m, "const getToken = () => 'secret'")
+      .replace('subscribe(console.log)', 'subscribe({ error() {} })')
+      .replace('/clients', `ws://127.0.0.1:${port}/clients`)}
+    console.log(JSON.stringify(await client.read({ type: 'notes', user: 'bob' })))
+    users.clear()
+    await client.read({ type: 'notes' }).catch(({ reason }) => console.log(reason))
+    client.close()
+    await node.leave()`)
+  expect(stdout, stderr).toContain('[{"user":"ann","text":"milk"}]')
+  expect(stdout).toContain('log in first')
 })
 
 it.skipIf(isSkipped)(
