@@ -1,32 +1,66 @@
-// Asks V8 for collections of garbage, but for none that could end the process.
+// A collection in small steps keeps what dies meanwhile, and V8 ends the process if that does not fit. So one that we
+// begin runs only while the heap has room, or the process is calm.
 import type { Millis } from '../../lib/protocol/types.ts'
+
+/** In bytes. */
+export interface Generations {
+  /** New objects. */
+  readonly young: number
+  /** What the old generation can still take. */
+  readonly room: number
+  /** A whole young generation would not fit, so V8 makes a full collection whenever that fills. */
+  readonly isTight: boolean
+}
 
 /** What a collection needs of V8. */
 export interface Collector {
+  read(): Generations
   /** Resolves after the next full collection. `eager` begins one, in small steps. `lazy` does so after up to 20 s. */
   next(when: 'eager' | 'lazy'): Promise<unknown>
-  /** Bytes of new objects. */
-  young(): number
-  /** The heap has no room for a whole young generation, so V8 makes a full collection whenever that fills. */
-  isTight(): boolean
+  /** Ends the running collection in one pause, and frees what it has kept. */
+  finish(): void
 }
 
-/** A process is calm if it allocates less than this in that time. */
-const CALM = { bytes: 512 * 1024, time: 20 as Millis }
+const LOOK_INTERVAL: Millis = 10
+/** A calm process allocates less than this between two looks. */
+const CALM_BYTES = 256 * 1024
+/** One more turn of the event loop passes before a collection ends. */
+const SHARE_OF_ROOM = 1 / 3
 
-/**
- * Resolves after a full collection, soon. One in small steps keeps what dies meanwhile, and V8 gives up if that does
- * not fit. So in a tight heap, only a calm process begins one. A busy one soon gets V8's own, which keeps no garbage.
- */
+/** Resolves after a full collection, soon. A busy process with a tight heap gets V8's own. */
 export async function collectSoon(collector: Collector): Promise<void> {
-  let own: Promise<'collected'> | undefined
-  while (collector.isTight()) {
-    own ??= collector.next('lazy').then(() => 'collected')
-    const before = collector.young()
-    const waited = new Promise((resolve) => setTimeout(resolve, CALM.time))
-    if ((await Promise.race([own, waited])) === 'collected') return
-    const allocated = collector.young() - before
-    if (allocated >= 0 && allocated < CALM.bytes) break
+  if (collector.read().isTight) {
+    const isSafe: Condition = ({ isTight }, allocated) => !isTight || allocated < CALM_BYTES
+    if (!(await holdsBefore(collector.next('lazy'), collector, isSafe))) return
   }
-  await collector.next('eager')
+  const collection = collector.next('eager')
+  let kept = 0
+  const isInDanger: Condition = ({ isTight, room, young }, allocated) => {
+    kept = Math.min(young, kept + allocated)
+    return isTight && kept > Math.max(CALM_BYTES, SHARE_OF_ROOM * room)
+  }
+  if (await holdsBefore(collection, collector, isInDanger)) collector.finish()
+  await collection
+}
+
+/** `allocated` counts from the previous look. */
+type Condition = (heap: Generations, allocated: number) => boolean
+
+function holdsBefore(
+  end: Promise<unknown>,
+  collector: Collector,
+  holds: Condition,
+): Promise<boolean> {
+  let timer: NodeJS.Timeout
+  return new Promise<boolean>((resolve, reject) => {
+    let before = collector.read().young
+    timer = setInterval(() => {
+      const heap = collector.read()
+      // V8 empties the young generation when that is full.
+      if (holds(heap, heap.young >= before ? heap.young - before : Infinity)) resolve(true)
+      before = heap.young
+    }, LOOK_INTERVAL)
+    timer.unref?.()
+    end.then(() => resolve(false), reject)
+  }).finally(() => clearInterval(timer))
 }

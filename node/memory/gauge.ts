@@ -1,6 +1,7 @@
-// The only code that asks V8 what a server's memory holds.
+// Asks V8 what a server's memory holds.
 import { containerBytes, heapLimit } from '../../lib/support/memory.ts'
-import { collectSoon, type Collector } from './collect.ts'
+import { collectSoon } from './collect.ts'
+import { collectorOfProcess } from './collector.ts'
 
 /** Bytes of JavaScript's heap, and of the whole process with its buffers. */
 export interface Sizes {
@@ -41,16 +42,8 @@ export function gaugeOfProcess(processes = () => 1): Gauge | undefined {
       return whole / processes()
     },
   }
-  const collector: Collector = {
-    next: nextCollection,
-    young: () => gauge.read().young,
-    isTight() {
-      const { heap, young } = gauge.read()
-      const space = v8.getHeapSpaceStatistics().find((it) => it.space_name === 'new_space')
-      return heap + young + (space?.space_available_size ?? 0) > limits.heap
-    },
-  }
-  const gauge: Gauge = {
+  const collector = collectorOfProcess(limits.heap)
+  return {
     limits,
     read() {
       let [heap, young, reserved] = [0, 0, NATIVE_BYTES]
@@ -67,9 +60,8 @@ export function gaugeOfProcess(processes = () => 1): Gauge | undefined {
       const total = isNear ? Math.min(estimate, process.memoryUsage.rss()) : estimate
       return { heap, young, buffers, container: total }
     },
-    collect: (when) => (when === 'eager' ? collectSoon(collector) : nextCollection(when)),
+    collect: (when) => (when === 'eager' ? collectSoon(collector) : collector.next(when)),
   }
-  return gauge
 }
 
 /** Counts only heap and buffers as the container, which then has this size. */
@@ -81,16 +73,3 @@ export const withContainer = (gauge: Gauge, size: number): Gauge => ({
     return { ...usage, container: usage.heap + usage.buffers }
   },
 })
-
-/** Collects in small steps. `gc()` would stop a server with a large heap for long enough to cause an election. */
-function nextCollection(when: 'eager' | 'lazy'): Promise<unknown> {
-  // Node.js warns that the function is experimental, which an operator cannot act on.
-  const emitWarning: unknown = Reflect.get(process, 'emitWarning')
-  process.emitWarning = () => undefined
-  try {
-    const execution = when === 'eager' ? when : 'default'
-    return process.getBuiltinModule('node:vm').measureMemory({ execution })
-  } finally {
-    Object.assign(process, { emitWarning })
-  }
-}
