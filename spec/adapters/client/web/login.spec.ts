@@ -5,6 +5,7 @@ import type { ConnectOptions } from 'rxraft/client'
 import { tokenOf, type Caller, type Permission } from 'rxraft/client/websocket'
 import { coordinate, coordination } from 'rxraft/coordination'
 import { seeded } from '../../../../extensions/testing/seeded.ts'
+import { itSampled, RELEASE } from '../../../support/releaseTier.ts'
 import { IDS, PATHS, VirtualSite, type Path } from './virtualSite.ts'
 
 const app = defineMachine({
@@ -22,7 +23,7 @@ function record(source$: Observable<unknown>): unknown[] {
   const seen: unknown[] = []
   source$.subscribe({
     next: (it) => seen.push(it),
-    error: ({ code }: { code: string }) => seen.push(code),
+    error: (error: unknown) => seen.push((error as { code: string }).code),
   })
   return seen
 }
@@ -76,9 +77,10 @@ async function open(
   return { site, page, login, add, all, change, log, cut }
 }
 
-describe.each(['direct', 'round robin'] as const)('on the path %s', (name) => {
-  const path = PATHS[name]
+describe('behind a balancer', () => testPath(PATHS['round robin']))
+describe('with the address of each server', RELEASE, () => testPath(PATHS.direct))
 
+function testPath(path: Path): void {
   it('streams outlive each token', async () => {
     const { page, login, change } = await open(path)
     login.expire()
@@ -127,7 +129,7 @@ describe.each(['direct', 'round robin'] as const)('on the path %s', (name) => {
     },
   )
 
-  it.each([1, 2, 3])(
+  itSampled([1, 2, 3], 3)(
     'commands keep their order through expiries, reconnects and cuts (seed %i)',
     async (seed) => {
       const { site, page, login, add, all, log, cut } = await open(path, {}, seed)
@@ -170,7 +172,7 @@ describe.each(['direct', 'round robin'] as const)('on the path %s', (name) => {
       worker.unsubscribe()
     },
   )
-})
+}
 
 describe('a refusal stands', () => {
   it.each([

@@ -11,16 +11,16 @@ const app = defineMachine({
   },
   queries: { mine: (_, { user }: { user: string }) => [user] },
 })
-const _machine = combine({ app, other: app, ...coordination }, { main: 'app' })
+const machine = combine({ app, other: app, ...coordination }, { main: 'app' })
 const OPTIONS = { servers: ['/clients'], cluster: 'shop' }
 
 it('a client leaves out the fields that the server writes, and keeps all other types', () => {
-  expectTypeOf(async (): Promise<ClientOf<typeof _machine, 'user'>> => {
-    const client = connect({ ...OPTIONS, machine: typesOf<typeof _machine, 'user'>() })
+  expectTypeOf(async (): Promise<ClientOf<typeof machine, 'user'>> => {
+    const client = connect({ ...OPTIONS, machine: typesOf<typeof machine, 'user'>() })
     expectTypeOf(await client.apply({ type: 'add', text: '' })).toEqualTypeOf<number>()
     expectTypeOf(await client.apply({ type: 'clear' })).toExtend<boolean>()
     expectTypeOf(await client.read(['other', { type: 'mine' }])).toExtend<readonly string[]>()
-    client.liveQuery({ type: 'mine' }, { isEqual: (a, b) => a.length === b.length })
+    void client.liveQuery({ type: 'mine' }, { isEqual: (a, b) => a.length === b.length })
     // @ts-expect-error The server would replace the user.
     await client.apply({ type: 'add', text: '', user: 'ann' })
     // @ts-expect-error The text is missing.
@@ -30,6 +30,7 @@ it('a client leaves out the fields that the server writes, and keeps all other t
 })
 
 it('without a field, a client has the types of its machine', () => {
-  const create = () => connect({ ...OPTIONS, machine: typesOf<typeof app>() })
-  expectTypeOf(create).returns.toEqualTypeOf<ClientOf<typeof app>>()
+  const withCode = () => connect({ ...OPTIONS, machine })
+  const create = () => connect({ ...OPTIONS, machine: typesOf<typeof machine>() })
+  expectTypeOf(create).returns.toEqualTypeOf<ReturnType<typeof withCode>>()
 })
