@@ -15,7 +15,6 @@ import {
   tap,
   timer,
   type Observable,
-  type SchedulerLike,
 } from 'rxjs'
 import { boundaryOf } from '../lib/boundary/boundary.ts'
 import { guarded, timingOf } from '../lib/boundary/operatorRows.ts'
@@ -55,7 +54,7 @@ const CLOCK_POLL_MS = 1_000
  * no number, log `due-work-failed`. Completes when the node stops, and errors with the node and with the source.
  */
 export function proposeWhenDue<C extends Call, const G extends C['input']>(
-  node: HasCalls<C, Call> & { readonly connection$?: never },
+  node: HasCalls<C, Call> & { readonly reconnect?: never },
   command: Checked<G, C['input']>,
 ): InputOperator<DueTime, ResultFor<C, G>>
 /** The same for a plain machine. */
@@ -84,11 +83,10 @@ export function proposeWhenDue(
     const given = typeof time === 'number' ? 'NaN' : `of the type ${typeof time}`
     return warn(`ignores a time that is ${given}: give milliseconds since 1970, or undefined`)
   }
-  const { scheduler } = timingOf(node, 'propose')
   return (times) => {
     const work$ = defer(() => times).pipe(
       distinctUntilChanged(),
-      connect((time$) => attempts(time$, until, attempt$, scheduler), {
+      connect((time$) => attempts(node, time$, until, attempt$), {
         connector: () => new ReplaySubject(1),
       }),
     )
@@ -102,11 +100,12 @@ export function proposeWhenDue(
 
 /** Makes one attempt at a time. `time$` replays its latest value. */
 function attempts<R>(
+  node: Node,
   time$: Observable<DueTime>,
   until: (time: DueTime) => Observable<number>,
   attempt$: Observable<R>,
-  scheduler: SchedulerLike,
 ): Observable<R> {
+  const { scheduler } = timingOf(node, 'propose')
   let last = { time: NaN, pause: 0, endedAt: -Infinity }
   let hasSourceEnded = false
   const pauseBefore = (time: DueTime): Observable<never> => {

@@ -67,8 +67,8 @@ export function whileLeader<T>(
   const once = (term: Term) =>
     logApplied(node).pipe(
       switchMap(() => rest[0]!(term)),
-      takeUntil(boundaryOf(node)?.timing.refusing$ ?? EMPTY),
       exceptRefusal(node),
+      takeUntil(boundaryOf(node)?.timing.refusing$ ?? EMPTY),
     )
   return guarded('whileLeader', [node, ...rest], node.role$.pipe(duringTerms(once)))
 }

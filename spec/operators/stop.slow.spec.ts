@@ -46,7 +46,7 @@ describe.each(Object.entries(FORMS))('whileLeader on %s', (_, form) => {
         const servers = productionCluster(3, { machine: account })
         const a = servers.node('a')
         form(a, () => interval(1).pipe(mergeMap(() => call(a)))).subscribe({
-          error: (error) => endings.push(error),
+          error: (error: unknown) => endings.push(error),
           complete: () => endings.push('complete'),
         })
         timer(18).subscribe(() => stop(a))
@@ -95,7 +95,7 @@ it('an error that waits for earlier results is the cause of the Stopped that rep
   const { a, servers, clock, pass } = bank()
   const cause = new Error('a broken file')
   servers.partition([['a'], ['b', 'c']])
-  const source$ = concat(
+  const source$: Observable<number> = concat(
     of(1, 2),
     timer(5, clock).pipe(ignoreElements()),
     throwError(() => cause),

@@ -67,9 +67,9 @@ it('the operators follow a part on a follower through an election and a stop', (
     const pair = combine({ left: counter, right: counter })
     const servers = productionCluster(3, { machine: pair, partitions$: network('30ms (a|bc)') })
     const { right } = partsOf(servers.node('b'), pair)
-    const digit = map(String)
+    const digit = map<number, string>(String)
     timer(60).subscribe(() => void servers.node('b').stop())
-    const command$ = hot('20ms 1 29ms 2 4ms |').pipe(map(Number), map(add))
+    const command$ = hot('20ms 1 29ms 2 4ms |').pipe(map<string, number>(Number), map(add))
     expectStream(command$.pipe(propose(right, { forward: true }), digit)).toBe('24ms 1 27ms 3--|')
     expectStream(
       commitsFrom(right, 1).pipe(
@@ -89,7 +89,7 @@ describe.each(['a replica', 'the handle of a thread'])('on %s', (host) => {
   async function start(options: object = {}) {
     const warnings: string[] = []
     const log = ({ code, message }: Notice) => code === 'never-subscribed' && warnings.push(message)
-    const replica = await replicaInMemory({ machine, directory: '', log, ...options } as never)
+    const replica = await replicaInMemory({ machine, directory: '', log, ...options })
     const node = (host === 'a replica'
       ? replica
       : (await handleOf(replica, {}).started).node) as unknown as Node
