@@ -95,12 +95,12 @@ it('an error that waits for earlier results is the cause of the Stopped that rep
   const { a, servers, clock, pass } = bank()
   const cause = new Error('a broken file')
   servers.partition([['a'], ['b', 'c']])
-  const source$: Observable<number> = concat(
+  const command$ = concat(
     of(1, 2),
     timer(5, clock).pipe(ignoreElements()),
     throwError(() => cause),
   )
-  const seen = collect(source$.pipe(propose(a)))
+  const seen = collect(command$.pipe(propose(a)))
   pass(10)
   void a.stop({ timeout: 20 })
   pass(50)
