@@ -113,7 +113,7 @@ export interface ConnectedClient {
   readonly connection$: Observable<ConnectionStatus>
 }
 
-/** How a client of `connect()` changes its login. Your own implementations and mocks of `Client` do not need it. */
+/** How a client of `connect()` changes its login. Your own implementations and mocks of `Client` or `TypedClient` do not need it. */
 export interface ReconnectingClient {
   /**
    * Connects again with the present cookie or token, as after a login or a logout. Streams, open queries and later
@@ -127,7 +127,6 @@ export interface TypedClient<C extends Call, Q extends Call>
   extends
     Omit<Client<C['logged'], never, never, never>, 'propose' | 'query'>,
     ConnectedClient,
-    ReconnectingClient,
     HasCalls<C, Q> {
   /** Has the command applied once, and resolves with its result. */
   apply<G extends C['input']>(
@@ -163,7 +162,7 @@ export interface TypedClient<C extends Call, Q extends Call>
 /** What `connect()` returns: `T` has the types of a defined machine, and the other parameters those of a plain one. */
 export type ClientFor<T, C, R, Q, A> = IfTyped<
   T,
-  TypedClient<AsTypes<T>['commands'], AsTypes<T>['queries']>,
+  TypedClient<AsTypes<T>['commands'], AsTypes<T>['queries']> & ReconnectingClient,
   Client<C, R, Q, A> &
     AwaitableClient<C, R, Q, A> &
     LiveClient<Q, A> &

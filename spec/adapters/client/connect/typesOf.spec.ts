@@ -34,3 +34,9 @@ it('without a field, a client has the types of its machine', () => {
   const create = () => connect({ ...OPTIONS, machine: typesOf<typeof machine>() })
   expectTypeOf(create).returns.toEqualTypeOf<ReturnType<typeof withCode>>()
 })
+
+it('a mock of a typed client of 0.7 needs no reconnect', () => {
+  expectTypeOf<ClientOf<typeof machine>>().not.toHaveProperty('reconnect')
+  const open = () => connect({ servers: [], cluster: '', machine })
+  expectTypeOf(open).returns.toHaveProperty('reconnect')
+})
