@@ -30,10 +30,14 @@ type ResultOf<C extends Call, G> = G extends unknown
     : Extract<ResultFor<C, G>, C['result']>
   : never
 
-/** Turns commands or queries of a defined machine into their own results. */
-export type ResultOperator<C extends Call> = <G extends C['input'] = C['input']>(
-  source: ObservableInput<G>,
-) => Observable<ResultOf<C, G>>
+/** Turns commands or queries of a defined machine into their own results. `Piped` is what a `pipe` gives it. */
+export interface ResultOperator<C extends Call, Piped extends C['input'] = C['input']> {
+  <G extends C['input']>(
+    source: ObservableInput<G> & ObservableInput<C['input']>,
+  ): Observable<ResultOf<C, G>>
+  // `pipe` reads only this signature. A generic one would give the literals of an earlier `map` no types.
+  (source: ObservableInput<Piped>): Observable<ResultOf<C, Piped>>
+}
 
 /** Turns commands or queries of a defined machine into their outcomes. */
 export type OutcomeOperator<C extends Call> = <G extends C['input'] = C['input']>(

@@ -80,7 +80,7 @@ compiles('programs with the union of all results still compile', () => [
   propose<Command, Result>(node),
   of(deposit).pipe(pipe(propose(node), map(String))),
   <T extends Command>(command$: Observable<T>): Observable<Result> => command$.pipe(propose(node)),
-  (write = propose<Command, Result>(node)) =>
+  (write = propose(node)) =>
     of(1).pipe(
       map((cents) => ({ type: 'deposit', to: 'ada', cents })),
       write,
