@@ -7,6 +7,8 @@ export default tseslint.config(
   {
     ignores: ['**/dist/', 'data/', 'coverage/', 'docs/api/', 'tools/site/{.vitepress,dist,pages}/'],
   },
+  // The repository has no Angular, so the release tier checks this page with Angular's compiler.
+  { ignores: ['examples/nest/page/'] },
   eslint.configs.recommended,
   {
     files: ['**/*.{ts,tsx}'],

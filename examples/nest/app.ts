@@ -1,21 +1,27 @@
 import { Module } from '@nestjs/common'
-import { RaftModule } from 'rxraft/nest'
+import { APP_FILTER } from '@nestjs/core'
+import { RaftExceptionFilter, RaftModule } from 'rxraft/nest'
+import { BoxOffice } from './boxOffice.ts'
+import { Login } from './login.ts'
 import { machine } from './machine.ts'
-import { Reports } from './reports.ts'
-import { Visits } from './visits.ts'
-
-const { DATA, DISCOVER, LISTEN, SECRET, BOOTSTRAP_UNTIL, RXRAFT_TOKEN } = process.env
+import { Pages } from './pages.ts'
+import { Tokens } from './tokens.ts'
 
 const raft = RaftModule.forRoot({
   machine,
   pureQueries: true,
-  directory: DATA ?? './data/nest',
-  discover: DISCOVER,
-  listen: LISTEN,
-  secret: SECRET,
-  bootstrap: { until: BOOTSTRAP_UNTIL },
-  admin: { path: '/raft', token: RXRAFT_TOKEN },
+  directory: process.env.DATA ?? 'data/1',
+  discover: process.env.DISCOVER,
+  listen: process.env.LISTEN,
+  secret: process.env.SECRET,
+  bootstrap: { until: process.env.BOOTSTRAP_UNTIL },
+  admin: { path: '/raft', token: process.env.RXRAFT_TOKEN },
+  webSockets: Pages,
 })
 
-@Module({ imports: [raft], providers: [Reports], controllers: [Visits] })
+@Module({
+  imports: [raft],
+  controllers: [BoxOffice, Login],
+  providers: [Pages, Tokens, { provide: APP_FILTER, useClass: RaftExceptionFilter }],
+})
 export class App {}

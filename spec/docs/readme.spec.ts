@@ -19,6 +19,8 @@ const runnable = blocks.filter(isRunnable).map((block) => ({ ...block, at: at(bl
 const fragments = blocks.filter(
   (block) =>
     /^docs\/(guide\/|reference\/clients)/.test(block.file) &&
+    // The release tier installs React and Angular, and compiles this page.
+    block.file !== 'docs/guide/react.md' &&
     block.language === 'ts' &&
     !isRunnable(block),
 )

@@ -7,10 +7,10 @@ import { Folder } from './folder.ts'
 const TOKEN = 'a-token-for-the-dashboard'
 const headers = { authorization: `Bearer ${TOKEN}` }
 
-it('replicas of the NestJS example share a counter and a cron job, through a kill and a SIGTERM', async () => {
+it('replicas of a NestJS application share a counter and a cron job, through a kill and a SIGTERM', async () => {
   const folder = new Folder()
   onTestFinished(() => folder.close())
-  const program = compile('examples/nest/main.ts', { rxraft: 'dist' })
+  const program = compile('spec/e2e/nestProcess.ts', { rxraft: 'dist' })
   const ports = await freePorts(6)
   const peers = ports.slice(3).map((port) => `127.0.0.1:${port}`)
   const start = (i: number) =>

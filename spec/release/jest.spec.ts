@@ -103,7 +103,7 @@ it.for([
     writeFileSync(join(app, 'package.json'), JSON.stringify({ type, private: true }))
     const nest = ['common', 'core', 'testing', 'platform-express', 'platform-fastify']
     const peers = nest.map((name) => `@nestjs/${name}@${major}`)
-    await npm(app, 'install', '--ignore-scripts', (await packed()).path, ...peers)
+    await npm(app, 'install', '--ignore-scripts', (await packed()).path, 'zod@4', ...peers)
     cpSync(join(app, 'node_modules/rxraft/examples/nest'), app, { recursive: true })
     const program = compile(join(app, 'hooks.ts'), NEST_HOOKS, {
       module: ts.ModuleKind.NodeNext,

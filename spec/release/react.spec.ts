@@ -1,7 +1,7 @@
 // Runs the files, commands and nginx lines of docs/guide/react.md, on free ports.
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import type { Page } from 'playwright-core'
 import { connect } from 'rxraft/client'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
@@ -16,7 +16,7 @@ import { removeDirectory } from '../support/removeDirectory.ts'
 import { blockOf, nginxOfGuide } from './reactGuide.ts'
 
 const ALL = [1, 2, 3]
-const FILES = ['machine.js', 'server.js', 'page.jsx', 'index.html', 'vite.config.js']
+const FILES = ['machine.ts', 'server.ts', 'page.tsx', 'notes.ts', 'index.html', 'vite.config.js']
 const [SERVER, VITE] = blockOf('develop').split('\n')
 
 const open = useBrowser()
@@ -37,6 +37,7 @@ const read = (file: string) => readFileSync(join(cwd, file), 'utf8')
 
 beforeAll(async () => {
   await shell(`npm init -y && npm install ${(await packed()).path} rxjs@7\n${blockOf('install')}`)
+  await shell('npm install @angular/{common,compiler,core,platform-browser,platform-server}@21')
 }, 600_000)
 beforeEach(async () => {
   await removeDirectory(join(cwd, 'data'))
@@ -86,6 +87,56 @@ function clientWith(cookie: string, n: number) {
   return client
 }
 
+async function cookieOf(user: string): Promise<string> {
+  const form = { method: 'POST', body: new URLSearchParams({ user }), redirect: 'manual' } as const
+  const { headers } = await fetch(`http://${hostOf(1)}/api/login`, form)
+  return /login=(.*?);/.exec(headers.get('set-cookie')!)![1]!
+}
+
+it('the files compile in strict TypeScript', async () => {
+  const tsc = resolve('node_modules/typescript7/bin/tsc')
+  const flags = '--strict --noEmit --skipLibCheck --allowImportingTsExtensions --jsx react-jsx'
+  const { stdout } = await shell(`node ${tsc} ${flags} --types node *.ts *.tsx || echo failed`)
+  expect(stdout).toBe('')
+})
+
+/** Prints the notes as Angular renders them for a cookie, and then the state of the client. */
+const RENDER = `
+  import '@angular/compiler'
+  import { Component, inject, REQUEST } from '@angular/core'
+  import { bootstrapApplication } from '@angular/platform-browser'
+  import { provideServerRendering, renderApplication } from '@angular/platform-server'
+  import { firstValueFrom } from 'rxjs'
+  import { Notes } from './notes.ts'
+
+  let service
+  const App = Component({ selector: 'app-root', template: '<p>{{ notes() }}</p>' })(
+    class { notes = (service = inject(Notes)).notes },
+  )
+  const useValue = new Request('http://127.0.0.1', { headers: { cookie: process.argv[2] } })
+  const providers = [provideServerRendering(), { provide: REQUEST, useValue }]
+  const bootstrap = (context) => bootstrapApplication(App, { providers }, context)
+  const html = await renderApplication(bootstrap, { document: '<app-root></app-root>' })
+  console.log(/<p>.*<.p>/.exec(html)[0], (await firstValueFrom(service.client.connection$)).state)
+  service.client.close()`
+
+it("Angular renders a user's notes on the server, and needs each of the three rules", async () => {
+  await start(SERVER!, hostOf(1))
+  const ann = await cookieOf('ann')
+  await clientWith(ann, 1).apply({ type: 'add', text: 'milk' })
+  writeFileSync(join(cwd, 'render.js'), RENDER)
+  const service = read('notes.ts')
+  async function render(cookie: string, without: string | RegExp = ''): Promise<string> {
+    writeFileSync(join(cwd, 'notes.ts'), service.replace(without, ''))
+    return (await shell(`node --import tsx render.js login=${cookie}`)).stdout
+  }
+  expect(await render(ann)).toContain('<p>milk</p> closed')
+  expect(await render('nobody')).toContain('<p></p> closed')
+  await expect(render(ann, /ws:\/\/[^/]+/)).rejects.toThrow('ConfigError')
+  expect(await render(ann, 'pendingUntilEvent(),')).toContain('<p></p> closed')
+  expect(await render(ann, 'this.client.close()')).toContain('<p>milk</p> connected')
+})
+
 it.skipIf(lacksBrowser)(
   'under Vite, the page shows a banner until its server is back',
   async () => {
@@ -116,17 +167,12 @@ it.skipIf(lacksBrowser)(
   'behind nginx, the built page outlasts each replica, and a logout holds on all of them',
   async () => {
     const alone = await start(SERVER!, hostOf(1))
-    const form = { method: 'POST', body: new URLSearchParams({ user: 'eve' }) }
-    const { headers } = await fetch(`http://${hostOf(1)}/api/login`, {
-      ...form,
-      redirect: 'manual',
-    })
+    const eve = await cookieOf('eve')
     await alone.end('SIGINT')
 
     const [, prepare, command] = /(.*)for n in 1 2 3; do\s+(.*)&/s.exec(blockOf('deploy'))!
     const built = await shell(`${relocated(prepare!)}node -p 'JSON.stringify(process.env)'`)
     const env = JSON.parse(built.stdout.trim().split('\n').at(-1)!) as NodeJS.ProcessEnv
-    const eve = /login=(.*?);/.exec(headers.get('set-cookie')!)![1]!
     async function startReplica(n: number): Promise<Child> {
       const child = await start(relocated(command!.replaceAll('$n', `${n}`)), hostOf(n), env)
       const client = clientWith(eve, n)
