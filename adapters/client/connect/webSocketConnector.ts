@@ -88,6 +88,11 @@ function checkCredentials({ secret, tls }: ClientConfig): void {
   }
 }
 
+const CONNECTING = 0
+
+/** Milliseconds that a page's abandoned WebSocket has to open. The next one to that server waits for it. */
+const ABANDONED_MS = 2_000
+
 /** Emits a WebSocket once it is open. */
 function openWebSocket(
   dial: () => WebSocketLike,
@@ -101,14 +106,18 @@ function openWebSocket(
     socket.addEventListener('error', (event) => fail(failureIn(event).message))
     socket.addEventListener('close', () => fail('the WebSocket was closed'))
     socket.addEventListener('open', () => {
-      if (subscriber.closed) return
+      if (subscriber.closed) return socket.close()
       if (socket.protocol !== SUBPROTOCOL) return fail(`it does not speak ${SUBPROTOCOL}`)
       isKept = true
       subscriber.next(new WebSocketStream(socket, scheduler))
       subscriber.complete()
     })
     subscriber.add(() => {
-      if (!isKept) socket.close()
+      if (isKept) return
+      // Browsers log a warning for a WebSocket that is closed before it is open.
+      if (socket.readyState === CONNECTING && 'document' in globalThis)
+        scheduler.schedule(() => socket.close(), ABANDONED_MS)
+      else socket.close()
     })
   }).pipe(
     timeout({
