@@ -71,6 +71,8 @@ export function serveStoreClients(
     forward: options.forward !== false,
     ...withCoordination(keys, { node, checks, lackOf }),
     ...(options.maxDescriptors !== undefined && { maxDescriptors: options.maxDescriptors }),
+    // `checkOptions` never subscribes, and needs no warning of that.
+    strict: false,
   }
   const web$ = serveWebSockets(node, {
     ...port,

@@ -18,6 +18,8 @@ import {
   type Observable,
 } from 'rxjs'
 import { combine, defineMachine, partsOf, type NodeOf, type Notice } from 'rxraft'
+import { serveClients } from 'rxraft/client/server'
+import { serveWebSockets } from 'rxraft/client/websocket'
 import { coordinate, coordination } from 'rxraft/coordination'
 import {
   commitsFrom,
@@ -154,6 +156,9 @@ describe.each(['a replica', 'the handle of a thread'])('on %s', (host) => {
         .leader(name)
         .run(() => of(1)),
     'schedule.run': (node, name) => coordinate(node).schedule(name, '0 0 1 1 *').run(noop),
+    serveClients: (node) => serveClients(node, { cluster: 'x', listen: '127.0.0.1:0' }),
+    serveWebSockets: (node) =>
+      serveWebSockets(node, { cluster: 'x', listen: '127.0.0.1:0', allow: {} }),
     whileLeader: (node) => whileLeader(node, () => of(1)),
     proposeWhenDue: (node) => of(undefined).pipe(proposeWhenDue(node, add(1))),
   }
