@@ -1,7 +1,8 @@
 // Changes that a command of the application makes. What they refuse is a format: each replay must refuse the same.
 
 import { ConfigError, type PartContext } from 'rxraft'
-import { createNameCheck } from './client/options.ts'
+import { entryLevel } from 'rxraft/internal'
+import { createNameCheck, warnOnce } from './client/options.ts'
 import { isByOnce, type JobName } from './client/queue.ts'
 import { timetableOf } from './client/timetable.ts'
 import {
@@ -12,8 +13,10 @@ import {
   type StoredScheduleOptions,
 } from './newSchedule.ts'
 import {
+  levelOf,
   PART,
   RULES,
+  type Bounds,
   type Command,
   type CommandType,
   type Result,
@@ -66,11 +69,21 @@ export function setSchedule<T>(
 ): void {
   const call = callerOf(context, 'setSchedule')
   checkNames('setSchedule', options)
-  const command = newSchedule(queue, name, when, value, options)
+  const isOld = entryLevel() < levelOf(RULES.sixth)
+  const command = newSchedule(queue, name, when, value, options, isOld ? ignoreBounds : undefined)
   checkListedZone(command.timing.timeZone)
   // Throws for a wrong expression. In UTC, that depends only on the pinned version of croner.
   timetableOf({ ...command.timing, timeZone: 'UTC' })
   checkAccepted(queue, call({ ...command, after: context.now }, rulesFor(command.timing)))
+}
+
+/** Version 0.7 ignores these options, even wrong ones, and may apply the same entry. */
+function ignoreBounds({ startAt, endAt }: StoredScheduleOptions): Bounds {
+  if ((startAt ?? endAt) !== undefined)
+    warnOnce(
+      'setSchedule ignores startAt and endAt in a command from before level 7, as version 0.7 does: run `rxraft seal` or node.promises.seal(7), and set the schedule again',
+    )
+  return {}
 }
 
 /** Like `queue.deleteSchedule`, from within `apply`. Returns false if there is no such schedule. */

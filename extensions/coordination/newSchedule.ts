@@ -64,13 +64,14 @@ export function newSchedule(
   when: When,
   value: unknown,
   options: StoredScheduleOptions,
+  readBounds = boundsOf,
 ): SetSchedule {
   check.name(name, 'name')
   check.object(options, 'options')
   const { timeZone = 'UTC', missed = 'once', missedAfter = 10_000 } = options
   // With `skip`, the firings during a long catch-up would be dropped.
   const { overlap = missed === 'all' ? 'wait' : 'skip' } = options
-  const timing = { when, timeZone, missed, missedAfter, overlap, ...boundsOf(options) }
+  const timing = { when, timeZone, missed, missedAfter, overlap, ...readBounds(options) }
   check.timing(timing, 'options')
   if (typeof when !== 'string') {
     if (timeZone !== 'UTC')

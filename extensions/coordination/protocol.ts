@@ -6,6 +6,9 @@ export const PART = 'coordination'
 /** The rules that the command `upgrade` switches to. Those of version 0.2 have no number. */
 export const RULES = { first: 1, second: 2, third: 3, fourth: 4, fifth: 5, sixth: 6 } as const
 
+/** The level of the release that has brought the fourth rules, or later ones. */
+export const levelOf = (rules: number): number => rules + 1
+
 /** At most `max` in a window of `per` ms. */
 export interface Rate {
   readonly per: number

@@ -1,6 +1,6 @@
 import { firstValueFrom, NEVER } from 'rxjs'
 import { latency } from 'rxraft/transport/memory'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { VirtualClock } from '../../extensions/testing/simulation/time/virtualClock.ts'
 import { ALL_BEHAVIOURS } from '../../lib/protocol/behaviours.ts'
 import * as NEW from '../extensions/admin/release.ts'
@@ -10,19 +10,22 @@ import { VirtualCluster } from '../support/virtualCluster.ts'
 
 const OLD = await loadRelease('0.7')
 
+const onlyCoordination = ({ engine, parts }: typeof NEW): object => engine.combine(parts.coordination)
+
 /** Three servers that a release has begun, and `a` leads. */
-async function clusterOf(first: typeof NEW, ms = 1) {
+async function clusterOf(first: typeof NEW, ms = 1, machineOf = onlyCoordination) {
   const clock = new VirtualClock()
   const servers = new VirtualCluster<unknown, unknown, unknown, unknown, unknown>(
     { link: () => latency(ms, clock) },
     clock,
   )
   onTestFinished(servers.stop)
-  function start(id: string, { engine, parts }: typeof NEW) {
+  function start(id: string, release: typeof NEW) {
+    const { engine, parts } = release
     servers.releases.set(id, engine.raft)
     const node = servers.restart(id, {
       members: [...'abc'],
-      machine: engine.combine(parts.coordination),
+      machine: machineOf(release),
       electionTimeout: [300, 600],
       heartbeat: 100,
       random: () => 'abc'.indexOf(id) / 3,
@@ -92,4 +95,37 @@ it('a schedule with startAt is refused beside a server of 0.7, and works once th
   await set()
   expect(await servers.settle(queue.getSchedule('x'))).toMatchObject({ next: 1e6 })
   expect(servers.node('c').tools.level()).toBe(7)
+})
+
+function settingSchedules({ engine, parts }: typeof NEW): object {
+  const apply = (count: number, options: object, context: NEW.engine.PartContext) =>
+    [count + 1, parts.setSchedule(context, 'q', `s${count}`, '@yearly', 1, options)] as const
+  return engine.combine({ app: { initial: 0, apply }, ...parts.coordination }, { main: 'app' })
+}
+
+it("a command's startAt and endAt are ignored as by 0.7, in its log and beside it, until level 7", async () => {
+  const warn = vi.spyOn(console, 'warn').mockReturnValue()
+  onTestFinished(() => warn.mockRestore())
+  const { servers, shops, start } = await clusterOf(OLD, 1, settingSchedules)
+  const set = (options: object) => servers.settle(servers.node('c').apply(options))
+  const schedules = () => servers.settle(shops[2]!.queue('q').schedules())
+  async function deploy(id: string) {
+    shops['abc'.indexOf(id)] = start(id, NEW)
+    await servers.advance(2000, 100)
+    const verdict = await servers.settle(firstValueFrom(servers.node(id).verify()))
+    expect(verdict).toMatchObject({ isEqual: true })
+  }
+  for (const options of [{ startAt: 1e12 }, { endAt: 1 }, { startAt: 'soon' }]) await set(options)
+  const before = await schedules()
+  await deploy('c')
+  expect(await schedules()).toEqual(before)
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining('seal(7)'))
+  await set({ startAt: 1e12 })
+  for (const id of 'ba') await deploy(id)
+  expect(servers.node('c').tools.level()).toBe(6)
+
+  await servers.settle(servers.node('c').promises.seal(7))
+  await set({ startAt: 1e12 })
+  await deploy('c')
+  expect((await schedules()).map((it) => it.startAt ?? it.endAt ?? 0)).toEqual([0, 0, 0, 0, 1e12])
 })

@@ -1,6 +1,7 @@
 import { randomAt } from '../../../lib/protocol/clock/chance.ts'
 import { StorageError } from '../../../lib/protocol/errors.ts'
 import { allows } from '../../../lib/protocol/levels.ts'
+import { withEntryLevel } from '../../../lib/support/entryLevel.ts'
 import type {
   DurableContext,
   DurableEntry,
@@ -150,13 +151,15 @@ export class Writer<C, R> {
   apply(entries: readonly DurableEntry<C>[], context?: DurableContext<C>): DurableResult<R>[] {
     this.#begin()
     const version = context?.version ?? readNumber(this.connection.prepare('pragma user_version'))
-    this.#guard.setRules(rulesAt(context?.seal ?? 0, 'command'))
-    const results = this.#attempt(entries, version)
+    const level = context?.seal ?? 0
+    this.#guard.setRules(rulesAt(level, 'command'))
+    const attempt = (some: typeof entries) => withEntryLevel(level, () => this.#attempt(some, version))
+    const results = attempt(entries)
     if (entries.length === 1 || !results.isUndone) return results.list
     return entries.map((entry, i) => {
       const command =
         context !== undefined && i < results.list.length ? context.decode(i) : entry.command
-      return this.#attempt([{ ...entry, command }], version).list[0]!
+      return attempt([{ ...entry, command }]).list[0]!
     })
   }
 

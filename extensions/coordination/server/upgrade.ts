@@ -20,7 +20,7 @@ import {
 } from 'rxjs'
 import { heapBytes } from 'rxraft/internal'
 import { isVirtual } from '../ambient.ts'
-import { RULES, type Command } from '../protocol.ts'
+import { levelOf, RULES, type Command } from '../protocol.ts'
 import { ignoreError, submitTo, type CoordinationNode } from './node.ts'
 
 /** Milliseconds before another attempt. */
@@ -45,8 +45,6 @@ export function upgradeRules(
   )
 }
 
-/** The level of the release that has brought the fourth rules, or later ones. */
-const levelOf = (rules: number): number => rules + 1
 /** A waiting call asks again within this many ms. One that was refused must not seal the cluster later. */
 const REQUEST_LIFE = 1000
 

@@ -23,6 +23,7 @@ import type { HeapWarning } from '../restoring/heapWarning.ts'
 import { DecodedCommands } from '../decodedCommands.ts'
 import { appliedWithoutCommand } from '../common/consumerPositions.ts'
 import { copyState } from '../../../lib/support/copyState.ts'
+import { withEntryLevel } from '../../../lib/support/entryLevel.ts'
 import { componentsOf } from '../manifests/components.ts'
 import { checkRestored, formOf, type Form } from './forms.ts'
 import { Origins } from './origins.ts'
@@ -173,7 +174,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   readonly apply = (batch: Batch): AppliedBatch => {
     if (lastIndexOf(batch) <= this.#position.index) return { batch, results: [] }
     this.#stamp = advanceClock(this.#facts, batch)
-    const applied = this.#applyNew(batch)
+    const applied = withEntryLevel(this.#facts.seal, () => this.#applyNew(batch))
     this.failures.add(applied, record(this.#facts, applied, this.#stamp, this.maxLagBytes))
     return applied
   }
