@@ -30,6 +30,18 @@ const NATIVE_BYTES = 48 * 2 ** 20
 /** An option of `raft()` for `sameHost`: all members share this container. */
 export const SHARES_HOST: unique symbol = /* @__PURE__ */ Symbol.for('rxraft.sharesHost')
 
+/** The application, as the thread of its node sees it. */
+export interface OtherThread {
+  /** Its heap and buffers, with garbage. */
+  readonly bytes: number
+  collect(): Promise<unknown>
+}
+
+let other: OtherThread | undefined
+
+/** From now on, each gauge of this thread counts the other one as part of the container. */
+export const shareContainerWith = (thread: OtherThread): void => void (other = thread)
+
 /** The container is for so many `processes` like this one. There is no gauge in a browser, in Bun and in Deno. */
 export function gaugeOfProcess(processes = () => 1): Gauge | undefined {
   const { getBuiltinModule, versions } = (globalThis.process ?? {}) as Partial<NodeJS.Process>
@@ -43,6 +55,7 @@ export function gaugeOfProcess(processes = () => 1): Gauge | undefined {
     },
   }
   const collector = collectorOfProcess(limits.heap)
+  let isNear = false
   return {
     limits,
     read() {
@@ -55,12 +68,12 @@ export function gaugeOfProcess(processes = () => 1): Gauge | undefined {
       }
       const buffers = v8.getHeapStatistics().external_memory
       // The resident size would count memory that the allocator keeps after a delete.
-      const estimate = heap + reserved + buffers
-      const isNear = estimate > limits.container / 2
+      const estimate = heap + reserved + buffers + (other?.bytes ?? 0)
+      isNear = estimate > limits.container / 2
       const total = isNear ? Math.min(estimate, process.memoryUsage.rss()) : estimate
       return { heap, young, buffers, container: total }
     },
-    collect: (when) => (when === 'eager' ? collectSoon(collector) : collector.next(when)),
+    collect: (when) => Promise.all([when === 'eager' ? collectSoon(collector) : collector.next(when), isNear && other?.collect()]),
   }
 }
 

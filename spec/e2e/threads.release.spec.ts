@@ -288,3 +288,20 @@ it("a full heap of the thread refuses what grows, and the application's heap doe
   })
   await expectOutput(cwd, ['main.mjs'], [`true none ${96 * 2 ** 20}`, 'true'])
 })
+
+it("the application's memory fills the container of its node, until it is garbage", async () => {
+  const cwd = folderOf({
+    'node.mjs': `process.constrainedMemory = () => 400 * 2 ** 20
+      ${nodeWith('log: false')}`,
+    'main.mjs': mainWith(
+      '',
+      `for (const isFull of [true, false]) {
+        globalThis.own = isFull ? [new Array(25e6).fill(0.5), Buffer.alloc(2e8, 1)] : []
+        while (node.tools.memory().isFull !== isFull) await new Promise((it) => setTimeout(it, 100))
+        console.log(node.tools.memory().kind, isFull)
+      }
+      await node.leave()`,
+    ),
+  })
+  await expectOutput(cwd, ['main.mjs'], ['container true', 'container false'])
+})

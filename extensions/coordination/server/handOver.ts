@@ -1,96 +1,42 @@
 import { asapScheduler } from 'rxjs'
-import type { Offer, Takers } from '../client/takers.ts'
-import { isForPart, type Command, type Result } from '../protocol.ts'
-
-/** A wrong forecast costs a command. So a kind of command must add its job in four cases out of five. */
-const MISS = 4
-const [MIN_SCORE, MAX_SCORE] = [-8, 8]
-/** A program may put an id into each `type`. */
-const MAX_KINDS = 256
-
-interface Habit {
-  /** Those of the latest command that added any job. */
-  queues: readonly string[]
-  score: number
-}
-
-interface Applied {
-  readonly command: unknown
-  readonly nested?: readonly { readonly command: unknown }[]
-}
+import { afterPromises, isVirtual } from '../ambient.ts'
+import type { Takers } from '../client/takers.ts'
+import { isForPart } from '../protocol.ts'
+import { kindOf, type Forecasts } from './forecasts.ts'
+import { ignoreError, type CoordinationNode } from './node.ts'
 
 /**
- * Lets a waiting worker of this server ask directly behind a command that will call `enqueue`, so that both share one
- * commit. Only `apply` knows that for sure, so this goes by what the earlier commands of the same `type` have done.
+ * Lets a waiting worker ask directly behind a command that will call `enqueue`, so that both share one commit. It runs
+ * beside the workers, and the forecasts may come from the thread of the node.
  */
-export class HandOver {
-  readonly #habits = new Map<string, Habit>()
-  /** By the queue, until a command has added a job to it. */
-  readonly #offers = new Map<string, Offer>()
-  readonly #expected = new Set<string>()
+export function handOver(
+  { scheduler, tools }: CoordinationNode,
+  takers: Takers,
+  forecasts: Pick<Forecasts, 'change$' | 'nextJob'>,
+): void {
+  // Marble tests must keep their columns.
+  if (isVirtual(scheduler) || afterPromises === undefined) return
+  const queuesByKind = new Map<string, readonly string[]>()
+  const expected = new Set<string>()
 
-  constructor(private readonly takers: Takers) {}
-
-  /** Learns from a command of any server, also from one that has failed. */
-  onApplied({ command, nested }: Applied): void {
-    if ((nested === undefined && this.#habits.size === 0) || isForPart(command)) return
-    const kind = kindOf(command)
-    const habit = this.#habits.get(kind)
-    const queues = nested?.flatMap(queueOfReadyJob) ?? []
-    if (habit === undefined) {
-      if (queues.length > 0 && this.#habits.size < MAX_KINDS)
-        this.#habits.set(kind, { queues, score: 1 })
-    } else if (queues.length === 0) habit.score = Math.max(MIN_SCORE, habit.score - MISS)
-    else {
-      const isAsExpected = habit.queues.every((queue) => queues.includes(queue))
-      const score = habit.score + (isAsExpected ? 1 : -MISS)
-      habit.score = Math.max(MIN_SCORE, Math.min(MAX_SCORE, score))
-      habit.queues = queues
-    }
-  }
-
-  /** A command of this server is about to join the batch of its turn. */
-  onProposal(command: unknown): void {
-    if (this.#habits.size === 0 || isForPart(command)) return
-    const habit = this.#habits.get(kindOf(command))
-    if (habit === undefined || habit.score <= 0) return
-    if (this.#expected.size === 0) asapScheduler.schedule(() => this.#offerAll())
-    for (const queue of habit.queues) this.#expected.add(queue)
-  }
-
-  /** Returns the token for the wake-up of a job that `enqueue` has added, if a worker has asked ahead. */
-  onEnqueued({ name }: Command<'add'>, { value }: Result<'add'>): string | undefined {
-    const offer = this.#offers.get(name)
-    if (offer === undefined) return undefined
-    this.#offers.delete(name)
-    offer.jobId = value[0]
-    return offer.token
-  }
-
-  #offerAll(): void {
-    const queues = [...this.#expected]
-    this.#expected.clear()
-    for (const queue of queues) {
-      const offer = this.takers.offer(queue)
+  function offerAll(): void {
+    for (const queue of expected) {
+      expected.delete(queue)
+      const offer = takers.offer(queue)
       if (offer === undefined) continue
-      this.#offers.set(queue, offer)
+      ignoreError(forecasts.nextJob(queue, offer.token)).subscribe((id) => (offer.jobId = id))
       offer.taker.askAhead(offer)
     }
   }
-}
 
-/** All commands without a `type` are of one kind, in each part of `combine`. */
-function kindOf(command: unknown): string {
-  const isRouted = Array.isArray(command) && typeof command[0] === 'string'
-  return isRouted ? `${command[0] as string} ${typeOf(command[1])}` : typeOf(command)
-}
-
-function typeOf(command: unknown): string {
-  const type = (command as { type?: unknown } | null | undefined)?.type
-  return typeof type === 'string' ? type : ''
-}
-
-function queueOfReadyJob({ command }: { readonly command: unknown }): string[] {
-  const inner = isForPart(command) ? (command[1] as Command) : undefined
-  return inner?.type === 'add' && inner.jobs.some(({ delay }) => !delay) ? [inner.name] : []
+  ignoreError(forecasts.change$).subscribe(([kind, queues]) =>
+    queues.length > 0 ? queuesByKind.set(kind, queues) : queuesByKind.delete(kind),
+  )
+  ignoreError(tools?.proposing$).subscribe((command) => {
+    if (queuesByKind.size === 0 || isForPart(command)) return
+    for (const queue of queuesByKind.get(kindOf(command)) ?? []) {
+      if (expected.size === 0) asapScheduler.schedule(offerAll)
+      expected.add(queue)
+    }
+  })
 }

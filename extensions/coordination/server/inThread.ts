@@ -3,6 +3,7 @@ import { boundaryOf, type NodeThread } from 'rxraft/internal'
 import { randomName } from '../ambient.ts'
 import { Takers } from '../client/takers.ts'
 import type { Topic } from '../protocol.ts'
+import { handOver } from './handOver.ts'
 import type { Risk } from './majority.ts'
 import type { CoordinationNode } from './node.ts'
 
@@ -12,6 +13,11 @@ export function serverInThread(node: CoordinationNode, thread: NodeThread) {
   const ask = <T>(path: string, afterEnd: T): T =>
     boundary.refusal({}) ? afterEnd : thread.ask(`coordination.${path}`)
   const leader$ = boundary.inner(node, 'leader$')
+  const takers = new Takers()
+  handOver(node, takers, {
+    change$: thread.stream('coordination.forecasts.change$'),
+    nextJob: (queue, token) => thread.stream('coordination.forecasts.nextJob', queue, token),
+  })
   return {
     stopped$: leader$.pipe(ignoreElements(), endWith(true), share()) as Observable<unknown>,
     time$: thread.stream<number>('coordination.time$'),
@@ -20,8 +26,7 @@ export function serverInThread(node: CoordinationNode, thread: NodeThread) {
       return ask('rules', 0)
     },
     changes: (topic: Topic) => thread.stream<unknown>('coordination.changes', topic),
-    // The thread cannot ask these in time, so the job of an `enqueue` takes a second commit.
-    takers: new Takers(),
+    takers,
     deaths: {
       process: ask('deaths.process', randomName()),
       onReturn: (client: string) => thread.tell('coordination.deaths.onReturn', client),

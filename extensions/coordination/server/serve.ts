@@ -21,7 +21,6 @@ import {
 import { ConfigError } from 'rxraft'
 import { boundaryOf, threadOf } from 'rxraft/internal'
 import type { LogEvent, WatchSource } from 'rxraft/client/server'
-import { afterPromises, isVirtual } from '../ambient.ts'
 import * as check from '../checks.ts'
 import { Takers } from '../client/takers.ts'
 import { Observers } from '../observers.ts'
@@ -37,7 +36,8 @@ import {
 } from '../protocol.ts'
 import { compareClocks } from './clocks.ts'
 import { DeathWatch } from './deaths.ts'
-import { HandOver } from './handOver.ts'
+import { Forecasts } from './forecasts.ts'
+import { handOver } from './handOver.ts'
 import { serverInThread } from './inThread.ts'
 import { risks, type Risk } from './majority.ts'
 import { ignoreError, readLocal, type CoordinationNode } from './node.ts'
@@ -61,7 +61,7 @@ class Server {
   readonly #observers = new Observers<string, unknown>()
   readonly deaths: DeathWatch
   readonly takers = new Takers()
-  readonly #handOver = new HandOver(this.takers)
+  readonly forecasts = new Forecasts()
   /** Emits the time that most servers show, or nothing. */
   readonly time$: Observable<number>
   readonly #risk$ = new BehaviorSubject<Risk>(undefined)
@@ -110,11 +110,9 @@ class Server {
     ignoreError(risks(node, notices$).pipe(takeUntil(this.stopped$))).subscribe((risk) =>
       this.#risk$.next(risk),
     )
-    // Marble tests must keep their columns.
-    if (!isVirtual(node.scheduler) && afterPromises !== undefined)
-      ignoreError(node.tools?.proposing$).subscribe((it) => this.#handOver.onProposal(it))
+    handOver(node, this.takers, this.forecasts)
     ignoreError(node.commits$).subscribe((commit) => {
-      this.#handOver.onApplied(commit)
+      this.forecasts.onApplied(commit)
       if (!commit.ok) return
       for (const { command, result } of commit.nested ?? [commit]) {
         // An earlier release lets these commands reach the main part before `since`.
@@ -175,7 +173,7 @@ class Server {
     const taker =
       command.type === 'add' &&
       (isNested
-        ? this.#handOver.onEnqueued(command, result as Result<'add'>)
+        ? this.forecasts.onEnqueued(command, result as Result<'add'>)
         : typeof command.taker === 'string' && command.taker)
     for (const change of changes)
       this.#observers.notify(

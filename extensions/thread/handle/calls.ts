@@ -1,6 +1,5 @@
 import { defer, map, noop, of, tap, timer, type Observable } from 'rxjs'
 import type { LeaveOptions } from 'rxraft/replica'
-import type { Codec } from '../../../lib/codec.ts'
 import { optionsFor } from '../../../lib/options/names.ts'
 import { Stopped } from '../../../lib/protocol/errors.ts'
 import { answerOf } from '../../../lib/support/answerOf.ts'
@@ -15,7 +14,7 @@ import type { Life } from './life.ts'
 type Progress = ProposalProgress<unknown>
 
 /** The counterpart of `host/calls.ts`. */
-export function callsOf(life: Life, codec: Codec<unknown>, recode: Recode) {
+export function callsOf(life: Life, recode: Recode) {
   const { caller, boundary } = life
   const forget = (key: number): void => caller.tell('forget', key)
   const proposals = new FinalizationRegistry(forget)
@@ -31,7 +30,7 @@ export function callsOf(life: Life, codec: Codec<unknown>, recode: Recode) {
   function watchApply(command: unknown, { signal, timeout, onQueued }: ApplyOptions) {
     const report = ([index, term]: unknown[]): void =>
       void (term !== undefined && callSafely(() => onQueued?.(index as number, term as number)))
-    const call = () => caller.stream<unknown[]>('watchApply', codec.encode(command), timeout)
+    const call = () => caller.stream<unknown[]>('watchApply', life.encode(command), timeout)
     return answerOf(() => call().pipe(tap(report)), signal).then(([result]) => result, reject)
   }
 
@@ -41,7 +40,7 @@ export function callsOf(life: Life, codec: Codec<unknown>, recode: Recode) {
         ? watchApply(command, options)
         : new Promise((next, fail) => {
             const error = (cause: unknown): void => fail(boundary.rejection(cause))
-            const call = ['apply', codec.encode(command), options?.timeout] as const
+            const call = ['apply', life.encode(command), options?.timeout] as const
             caller.open(call, { next, error, complete: noop })
           }),
 
@@ -59,7 +58,7 @@ export function callsOf(life: Life, codec: Codec<unknown>, recode: Recode) {
         const { applied, bytes } = sent
         if (applied !== undefined) return of({ ...applied })
         if (life.hasEnded) throw new Stopped(bytes ? 'unknown' : 'none', caller.errors.failure)
-        sent.bytes ??= new Uint8Array(codec.encode(command))
+        sent.bytes ??= new Uint8Array(life.encode(command))
         if (bytes === undefined) proposals.register(sent, key, sent)
         return caller
           .stream<Progress>('propose', key, sent.bytes, optionsFor('node.propose', given))

@@ -1,8 +1,9 @@
-import { defer, EMPTY, merge, noop, Observable, ReplaySubject, share } from 'rxjs'
+import { defer, EMPTY, merge, noop, Observable, ReplaySubject, share, Subject } from 'rxjs'
 import { NodeBoundary } from '../../../lib/boundary/nodeBoundary.ts'
 import { copierOf } from '../../../lib/boundary/copies.ts'
 import { SelfWaits } from '../../../lib/boundary/selfWaits.ts'
 import type { Codec } from '../../../lib/codec.ts'
+import { forNewCommands } from '../../../lib/codec/heap.ts'
 import { Stopped } from '../../../lib/protocol/errors.ts'
 import { monotonicScheduler as scheduler } from '../../../lib/support/monotonic.ts'
 import { reportUnhandledError } from '../../../lib/support/report.ts'
@@ -15,6 +16,9 @@ export class Life {
   readonly boundary: NodeBoundary
   readonly #ending$ = new ReplaySubject<void>(1)
   readonly ending$ = this.#ending$.asObservable()
+  readonly #proposing$ = new Subject<unknown>()
+  readonly proposing$ = this.#proposing$.asObservable()
+  readonly #commands: Codec<unknown>
   hasEnded = false
   isStopping = (): boolean => false
   /** Whether commands of `submit` are under way. */
@@ -25,6 +29,7 @@ export class Life {
     facts: Facts,
     codec: Codec<unknown>,
   ) {
+    this.#commands = forNewCommands(codec)
     const recode = (command: unknown) => codec.decode(new Uint8Array(codec.encode(command)))
     const refusing$ = new ReplaySubject<void>(1)
     this.boundary = new NodeBoundary({
@@ -59,6 +64,12 @@ export class Life {
     if (!this.hasEnded) this.#end({ cause })
     else if (isError) reportUnhandledError(cause)
     this.caller.close()
+  }
+
+  /** Each command passes here on its way to the node. Throws the error of the codec. */
+  encode(command: unknown, bytes = this.#commands.encode(command)): Uint8Array {
+    if (this.#proposing$.observed) this.#proposing$.next(command)
+    return bytes
   }
 
   /** A stream that ends with the node. */
@@ -105,6 +116,7 @@ export class Life {
     this.caller.errors.failure = failure
     this.boundary.close()
     this.hasEnded = true
+    this.#proposing$.complete()
     this.#ending$.next()
     this.#ending$.complete()
     if (failure !== undefined) this.boundary.throwUnlessHandled(failure.cause, this.hasCommands())

@@ -14,6 +14,7 @@ import type { Facts, Setup } from '../link/shapes.ts'
 import { callerWire, createPorts } from '../link/wire.ts'
 import type { AnyMachine, ThreadOf, ThreadOptions } from '../types.ts'
 import { createHandle, type Handle } from './createHandle.ts'
+import { reportMemory } from './memory.ts'
 import { programFor, startError, urlOf } from './module.ts'
 
 const HANG_TIMEOUT_MS = 10_000
@@ -57,6 +58,7 @@ export async function startThread<M = AnyMachine>(
     let started: Handle | undefined
     const next = (facts: Facts): void => {
       resolve((started = createHandle(caller, facts, codec)))
+      reportMemory(started.life)
       setImmediate(() => caller.tell('resume'))
       const replica = () => started!.node
       listenForSignals(replica(), leavingOnSignal(handleSignals, replica), started)

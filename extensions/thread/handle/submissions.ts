@@ -1,5 +1,4 @@
 import { interval, Subject, type Observer } from 'rxjs'
-import type { Codec } from '../../../lib/codec.ts'
 import { Overloaded, type Outcome } from '../../../lib/protocol/errors.ts'
 import { noteAttempt, type Attempt } from '../../../lib/support/attempt.ts'
 import { monotonicScheduler as scheduler } from '../../../lib/support/monotonic.ts'
@@ -38,7 +37,6 @@ export class Submissions {
 
   constructor(
     private readonly life: Life,
-    private readonly codec: Codec<unknown>,
     private readonly onFailure: () => void,
   ) {
     life.hasCommands = () => this.#open.size > 0
@@ -50,7 +48,7 @@ export class Submissions {
     const share = id === undefined ? this.#own : this.#relayed
     const refusal = this.life.boundary.refusal({}) ?? (share.isFull && overloaded())
     if (refusal) return observer.failed(refusal)
-    const bytes = encoded ?? this.#encode(command, observer)
+    const bytes = this.#encode(command, encoded, observer)
     if (bytes === undefined) return
     const options: Submitted = {
       ...(id && { request: id }),
@@ -66,9 +64,9 @@ export class Submissions {
     if (ordered && !this.#isPolling) this.#poll()
   }
 
-  #encode(command: unknown, observer: SubmitObserver<unknown>): Uint8Array | undefined {
+  #encode(command: unknown, encoded: Uint8Array | undefined, observer: SubmitObserver<unknown>) {
     try {
-      return this.codec.encode(command)
+      return this.life.encode(command, encoded)
     } catch (error) {
       return void observer.failed(error as Error)
     }

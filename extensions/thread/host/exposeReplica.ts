@@ -4,12 +4,14 @@ import { Subject } from 'rxjs'
 import type { WithTypes } from 'rxraft'
 import type { DurableReplicaOptions, ReplicaFor, ReplicaOptions } from 'rxraft/replica'
 import { ConfigError } from '../../../lib/protocol/errors.ts'
+import { shareContainerWith } from '../../../node/memory/gauge.ts'
 import type { ReplicaEvent } from '../../replica/rules/state.ts'
 import { SUPERVISOR, type Supervisor } from '../../replica/sameHost/supervisor.ts'
 import { Callee } from '../link/callee.ts'
 import type { Setup } from '../link/shapes.ts'
 import { calleeWire, type Ports } from '../link/wire.ts'
 import type { AnyReplica } from './calls.ts'
+import { ApplicationMemory } from './memory.ts'
 import { writeDirectly } from './output.ts'
 import { serve } from './serve.ts'
 
@@ -56,7 +58,9 @@ export async function exposeReplica(options: object): Promise<object> {
     (error: unknown) => refuse(new Callee(calleeWire(ports)), error),
   )
   const supervise = (event: ReplicaEvent): void => supervised$.next(event)
-  serve(node, new Callee(calleeWire(ports)), { ...setup, options, serverOf, supervise })
+  const memory = new ApplicationMemory()
+  shareContainerWith(memory)
+  serve(node, new Callee(calleeWire(ports)), { ...setup, options, serverOf, supervise, memory })
   return node
 }
 

@@ -15,6 +15,7 @@ import type { Callee } from '../link/callee.ts'
 import { recoder, type Facts, type Setup } from '../link/shapes.ts'
 import { callsOf, type AnyReplica } from './calls.ts'
 import { lifeOf, pulses } from './life.ts'
+import type { ApplicationMemory } from './memory.ts'
 import { streamsOf } from './streams.ts'
 import { Submissions } from './submissions.ts'
 import { Turns } from './turns.ts'
@@ -27,6 +28,7 @@ export interface Host extends Pick<Setup, 'hangTimeout'> {
     readonly heartbeat?: number
   }
   readonly serverOf: (node: CoordinationNode) => object
+  readonly memory?: ApplicationMemory
   /** Takes what the application's supervisor asks for. */
   readonly supervise: (event: ReplicaEvent) => void
 }
@@ -64,6 +66,7 @@ export function serve(replica: AnyReplica, callee: Callee, host: Host): void {
     start: facts,
     resume: () => (isResumed = true),
     supervise: host.supervise,
+    memory: host.memory,
     pulse$: pulses(node, callee, host.hangTimeout),
     submissions: new Submissions(node, commands, callee.errors),
     ...callsOf(node, commands, recode),

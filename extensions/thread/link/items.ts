@@ -45,8 +45,8 @@ export class Outbox {
     this.#writer.item(isState ? code | AS_STATE : code, id, 0)
     this.#writer.writeBytes(bytes)
     if (this.#writer.isFull) this.flush()
-    // A tick follows all microtasks, and waits for no timer or socket that could block.
-    if (!this.#isDue) process.nextTick(this.#endTurn)
+    // The tick of a microtask follows all microtasks, and waits for no timer or socket that could block.
+    if (!this.#isDue) void Promise.resolve().then(() => process.nextTick(this.#endTurn))
     this.#isDue = true
   }
 

@@ -8,6 +8,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { temporaryPath } from '../../adapters/machine/support.ts'
 import { steadyTime } from '../../support/steadyScheduler.ts'
+import { handleOf } from '../thread/inProcess.ts'
 import { record } from './world.ts'
 
 interface Order {
@@ -33,6 +34,7 @@ async function start(
   ids: string,
   options: WorkOptions,
   create: () => unknown = MACHINES['a reducer'],
+  inThread = false,
 ) {
   const net = network()
   const nodes = [...ids].map((id): RaftNode<unknown, unknown, unknown, unknown> => {
@@ -55,7 +57,10 @@ async function start(
   }
   await Promise.all(nodes.map((node) => node.ready()))
   const starts: string[] = []
-  const queues = nodes.map((node) =>
+  const handles = await Promise.all(
+    nodes.map(async (node) => (inThread ? (await handleOf(node).started).node : node)),
+  )
+  const queues = handles.map((node) =>
     coordinate(node, { sessionTimeout: 3_600_000 }).queue<string>('q'),
   )
   const log: string[] = []
@@ -88,7 +93,8 @@ async function start(
     const node = nodes[at]!
     if (given.job === 'endless') endless++
     const steps = record(node.tools.steps$)
-    await node.apply(given)
+    // A request begins outside a microtask.
+    await new Promise((resolve) => setImmediate(() => resolve(handles[at]!.apply(given))))
     await calm()
     steps.stop()
     const commit = steps.values
@@ -117,6 +123,12 @@ it.each([
     expect(await order(0, { type: 'book', job: 'x' })).toEqual(HANDED_OVER)
   },
 )
+
+it.each(['a', 'abc'])('the handle of a thread hands a job over too: servers %s', async (ids) => {
+  const { order } = await start(ids, { concurrency: 10 }, undefined, true)
+  for (const at of [...ids].keys())
+    expect(await order(at, { type: 'book', job: 'x' })).toEqual(HANDED_OVER)
+})
 
 it('each of three replicas hands a job to its own worker, whose turn it may not be', async () => {
   const { order, queues, calm, log, startedOn } = await start('abc', { concurrency: 10 })
