@@ -11,6 +11,16 @@ export function asReader<F extends object>(handle: F): F {
 
 export const isReader = (handle: object): boolean => readers.has(handle)
 
+const remotes = new WeakSet<object>()
+
+/** Marks a handler that stands for one in another thread, so its time does not keep this thread busy. */
+export function asRemote<F extends object>(handle: F): F {
+  remotes.add(handle)
+  return handle
+}
+
+export const isRemote = (handle: object): boolean => remotes.has(handle)
+
 /** Makes the Observable and the async iterable of a feed from its `run`. */
 export const createFeed = <T>(run: Feed<T>['run']): Feed<T> =>
   Object.assign(run(asReader(() => undefined)), { run, [Symbol.asyncIterator]: () => iterate(run) })

@@ -18,7 +18,7 @@ import type { Index } from '../../lib/protocol/types.ts'
 import type { RunningHandler } from '../calls/runningHandler.ts'
 import { POLL_MS } from '../calls/work.ts'
 import { checkFollow } from './checks.ts'
-import { createFeed, isReader } from './feed.ts'
+import { createFeed, isReader, isRemote } from './feed.ts'
 import { readView } from './readView.ts'
 import { LogPages, resumableAfter } from './pages.ts'
 import { reaches } from './reaches.ts'
@@ -122,6 +122,7 @@ class LogFollower<S, C> {
     const page = this.#pages.read(this.#position)
     if (page.needsReset) return yield* this.#reset()
     for (const commit of page.commits) {
+      if (isRemote(this.handle)) this.#pace.restart()
       if (this.#pace.isPauseDue) yield* this.#pace.pause()
       if (output.closed || !isReadable(source.core.state)) return
       if (isRepairedAfter(source, this.#position)) return

@@ -99,6 +99,11 @@ export class Pace {
     return this.#scheduler.now() - this.#busySince >= MAX_BUSY_MS && !this.#core.isStopped
   }
 
+  /** The event loop has had a turn. */
+  restart(): void {
+    this.#busySince = this.#scheduler.now()
+  }
+
   *pause(ms: Millis = 0, until$: Observable<unknown> = NEVER): Sequence {
     yield timer(ms, this.#scheduler).pipe(takeUntil(until$))
     this.#busySince = this.#scheduler.now()

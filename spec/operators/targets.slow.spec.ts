@@ -94,7 +94,7 @@ describe.each(['a replica', 'the handle of a thread'])('on %s', (host) => {
     const replica = await replicaInMemory({ machine, directory: '', log, ...options })
     const node = (host === 'a replica'
       ? replica
-      : (await handleOf(replica, {}).started).node) as unknown as Node
+      : handleOf(replica).node) as unknown as Node
     onTestFinished(() => node.stop())
     return { node, warnings, ...partsOf(node, machine) }
   }

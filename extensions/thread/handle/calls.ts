@@ -5,16 +5,18 @@ import { Stopped } from '../../../lib/protocol/errors.ts'
 import { answerOf } from '../../../lib/support/answerOf.ts'
 import { monotonicScheduler as scheduler } from '../../../lib/support/monotonic.ts'
 import { callSafely } from '../../../lib/support/report.ts'
-import type { ApplyOptions, ProposalProgress, ProposeOptions } from '../../../lib/types/node.ts'
+import type { ApplyOptions, ProposalProgress, ProposeOptions, StopOptions } from '../../../lib/types/node.ts'
 import { validateRequestId } from '../../../node/calls/proposals/createPropose.ts'
+import { checkStopTimeout } from '../../../node/calls/work.ts'
 import { LEAVE_TIMEOUT_MS, ON_PAUSE, type OnPause } from '../../replica/leaveInSteps.ts'
 import type { Recode } from '../link/shapes.ts'
 import type { Life } from './life.ts'
+import type { StopTasks } from './stopTasks.ts'
 
 type Progress = ProposalProgress<unknown>
 
 /** The counterpart of `host/calls.ts`. */
-export function callsOf(life: Life, recode: Recode) {
+export function callsOf(life: Life, recode: Recode, tasks: StopTasks) {
   const { caller, boundary } = life
   const forget = (key: number): void => caller.tell('forget', key)
   const proposals = new FinalizationRegistry(forget)
@@ -69,8 +71,12 @@ export function callsOf(life: Life, recode: Recode) {
     ready: (options?: Pick<ApplyOptions, 'signal'>) =>
       answerOf(() => caller.stream('ready'), options?.signal),
 
-    stop: (options: object = {}) =>
-      stopping(caller.promise('node.stop', optionsFor('node.stop', options))),
+    async stop(options: StopOptions = {}) {
+      if (options.timeout !== undefined) checkStopTimeout(options.timeout)
+      const stopped = caller.promise('node.stop', optionsFor('node.stop', options))
+      tasks.beginAll()
+      return stopping(stopped)
+    },
 
     leave(options: LeaveOptions & { readonly [ON_PAUSE]?: OnPause } = {}) {
       const { timeout, waitForSuccessor, snapshot, [ON_PAUSE]: onPause } = options

@@ -15,16 +15,20 @@ import { handled } from './turns.ts'
 export class StopTasks {
   isStopping = false
   readonly #waiting = new Map<Subscription, () => void>()
+  readonly #stopping: Subscription
 
   constructor(private readonly life: Life) {
     life.isStopping = () => this.isStopping
-    const handle = (): void => {
-      this.isStopping = true
-      for (const begin of this.#waiting.values()) begin()
-    }
-    handled(life, life.stream<Turn<null>>('stopping$'), { title: '', handle }).subscribe({
-      error: noop,
-    })
+    const handling = { title: '', handle: () => this.beginAll() }
+    this.#stopping = handled(life, life.stream<Turn<null>>('stopping$'), handling).subscribe({ error: noop })
+  }
+
+  /** A stopping node accepts calls until it has heard of all tasks. */
+  beginAll(): void {
+    if (this.isStopping) return
+    this.isStopping = true
+    for (const begin of this.#waiting.values()) begin()
+    this.#stopping.unsubscribe()
   }
 
   add(task: StopTask): Subscription {

@@ -13,8 +13,10 @@ import {
   type Subscription,
 } from 'rxjs'
 import { captureContext } from '../../../lib/support/asyncContext.ts'
+import { monotonicScheduler as scheduler } from '../../../lib/support/monotonic.ts'
 import { RunningHandler } from '../../../node/calls/runningHandler.ts'
 import { sequence, settled, type Sequence } from '../../../node/streams/sequence.ts'
+import { MAX_BUSY_MS } from '../../../node/streams/source.ts'
 import type { Paced, Settlement, Turn } from '../link/shapes.ts'
 import type { Life } from './life.ts'
 
@@ -39,11 +41,20 @@ export const handled = <T>(
     let lastSeen = 0
     const end$ = ending$.pipe(ignoreElements())
     const running = new Map<number, Subscription>()
+    let busySince: number | undefined
 
-    function begin(value: T, turn: number, subscriber: Subscriber<T>): void {
+    /** Waits for the next commit of a backlog: a busy application would otherwise handle one in each turn of its event loop. */
+    function settle(turn: number, settlement: Settlement, isBacklog: boolean): void {
+      if (isBacklog && scheduler.now() - (busySince ??= scheduler.now()) < MAX_BUSY_MS)
+        return caller.tellAndWait('turns.settle', turn, settlement)
+      busySince = undefined
+      caller.tell('turns.settle', turn, settlement)
+    }
+
+    function begin(value: T, turn: number, isBacklog: boolean, subscriber: Subscriber<T>): void {
       lastSeen = turn
       let settlement: Settlement = 'aborted'
-      const handler = new RunningHandler(title, () => caller.tell('turns.settle', turn, settlement))
+      const handler = new RunningHandler(title, () => settle(turn, settlement, isBacklog))
       handler.giveUp = () => ((isGivenUp = true), givenUp$.next(), handler.end())
       function* run(): Sequence {
         try {
@@ -68,9 +79,9 @@ export const handled = <T>(
 
     const value$ = new Observable<T>((subscriber) =>
       turn$.pipe(finalize(() => caller.tell('turns.dropAfter', lastSeen))).subscribe({
-        next: ([type, value, turn]) => {
+        next: ([type, value, turn, isBacklog]) => {
           if (type === 'value') subscriber.next(value)
-          else if (type === 'handle') begin(value, turn, subscriber)
+          else if (type === 'handle') begin(value, turn, isBacklog, subscriber)
           else running.get(turn)?.unsubscribe()
         },
         error: (error: unknown) => subscriber.error(error),

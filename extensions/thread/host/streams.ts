@@ -17,7 +17,7 @@ import { FOR_CLIENT } from '../../../lib/support/clientMemory.ts'
 import { ALL_PARTS, ownerTest, type PartName } from '../../../lib/support/hiddenParts.ts'
 import type { BackupOptions } from '../../../lib/types/node.ts'
 import type { ConsumeOptions, FollowOptions } from '../../../lib/types/streams.ts'
-import { asReader } from '../../../node/streams/feed.ts'
+import { asReader, asRemote } from '../../../node/streams/feed.ts'
 import type { Callee } from '../link/callee.ts'
 import { briefOf, type Recode } from '../link/shapes.ts'
 import { abortable, type AnyReplica } from './calls.ts'
@@ -53,7 +53,7 @@ export function streamsOf(node: AnyReplica, callee: Callee, turns: Turns, recode
       turns.handled<object | null>((handle) =>
         node
           .follow(options)
-          .run((event) => handle(recode(event)))
+          .run(asRemote((event) => handle(recode(event))))
           // The application still has the event.
           .pipe(map(() => null)),
       ),
@@ -61,7 +61,7 @@ export function streamsOf(node: AnyReplica, callee: Callee, turns: Turns, recode
     consume: (name: string, options: ConsumeOptions, isWatched: boolean, part?: PartName) =>
       turns.handled<object>((handle) => {
         const own = part ? { ...options, [ALL_PARTS]: ownerTest(part) } : options
-        const handled$ = node.consume(name, (commit) => handle(recode(commit)), own)
+        const handled$ = node.consume(name, asRemote((commit: object) => handle(recode(commit))), own)
         return (isWatched ? handled$ : asUnwatched(handled$)).pipe(map(recode))
       }),
 

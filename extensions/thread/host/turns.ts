@@ -1,4 +1,4 @@
-import { defer, EMPTY, from, map, mergeMap, NEVER, Observable, tap, throwError } from 'rxjs'
+import { AsyncSubject, defer, EMPTY, firstValueFrom, map, mergeMap, NEVER, Observable, tap, throwError } from 'rxjs'
 import type { Callee } from '../link/callee.ts'
 import type { Paced, Settlement, Turn } from '../link/shapes.ts'
 
@@ -7,18 +7,26 @@ const AHEAD = { values: 256, bytes: 2 ** 20 }
 
 type Run<T> = (handle: (value: T) => Observable<never>) => Observable<T>
 
+const withThen = <T>(source$: Observable<T>, end$: Observable<unknown> = source$): Observable<T> =>
+  Object.assign(source$, { then: (resolve: () => void) => firstValueFrom(end$).then(resolve) })
+
 /** Lets the node wait for code that runs in the application. */
 export class Turns {
-  readonly #open = new Map<number, (settlement: Settlement) => void>()
+  readonly #open = new Map<number, AsyncSubject<Settlement>>()
   /** The turns of a stream that the application has just left. */
   #left: readonly number[] = []
   #last = 0
+  #isSettling = false
 
   constructor(private readonly callee: Pick<Callee, 'errors' | 'sent'>) {}
 
   settle(turn: number, settlement: Settlement): void {
-    this.#open.get(turn)?.(settlement)
+    const settled$ = this.#open.get(turn)
     this.#open.delete(turn)
+    this.#isSettling = true
+    settled$?.next(settlement)
+    settled$?.complete()
+    this.#isSettling = false
   }
 
   /** A turn that was on its way to a stream which the application has left never begins, so nobody else would settle it. */
@@ -50,16 +58,16 @@ export class Turns {
    */
   #handlerFor<T>(emit: (turn: Turn<T>) => void): (value: T) => Observable<never> {
     return (value) => {
-      const [turn, settled] = this.#begin()
-      emit(['handle', value, turn])
-      const end$ = from(settled).pipe(
+      const [turn, settled$] = this.#begin()
+      emit(['handle', value, turn, this.#isSettling])
+      const end$ = settled$.pipe(
         mergeMap((it) => {
           if (typeof it === 'string') return it === 'done' ? EMPTY : NEVER
           return throwError(() => this.callee.errors.unpack(it.error))
         }),
         tap({ unsubscribe: () => emit(['abort', null, turn]) }),
       )
-      return Object.assign(end$, { then: settled.then.bind(settled) })
+      return withThen(end$, settled$)
     }
   }
 
@@ -73,7 +81,7 @@ export class Turns {
         const begun = this.#begin()
         ;[values, since, turn] = [0, this.callee.sent, begun[0]]
         subscriber.next([value, turn])
-        return begun[1]
+        return withThen(begun[1].asObservable())
       }
       subscriber.add(() => this.settle(turn, 'aborted'))
       return run(send).subscribe({
@@ -83,8 +91,9 @@ export class Turns {
     })
   }
 
-  #begin(): readonly [turn: number, settled: Promise<Settlement>] {
-    const turn = ++this.#last
-    return [turn, new Promise((resolve) => this.#open.set(turn, resolve))]
+  #begin(): readonly [turn: number, settled$: AsyncSubject<Settlement>] {
+    const settled$ = new AsyncSubject<Settlement>()
+    this.#open.set(++this.#last, settled$)
+    return [this.#last, settled$]
   }
 }

@@ -30,8 +30,8 @@ export class Callee {
       wire.post(frame)
     }
     const hasRoom = (): boolean => this.#posted - this.received <= MAX_UNRECEIVED
-    this.#outbox = new Outbox(post, () => hasRoom() || this.waitUntil(hasRoom))
-    this.#replies = new Outbox((frame) => wire.reply(frame))
+    this.#outbox = new Outbox(wire, post, () => hasRoom() || this.waitUntil(hasRoom))
+    this.#replies = new Outbox(wire, (frame) => wire.reply(frame))
     wire.listen((frame) => readItems(frame, this.#onItem))
   }
 
@@ -61,6 +61,7 @@ export class Callee {
       this.#serve(id, call, this.#outbox, early)
       this.#send(this.#replies, ITEM.last, id, early, call[0])
     }
+    this.#outbox.flush()
     this.#replies.flush()
   }
 

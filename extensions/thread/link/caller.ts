@@ -18,7 +18,7 @@ export class Caller {
     private readonly wire: CallerWire,
     readonly errors: Errors,
   ) {
-    this.#outbox = new Outbox((frame) => wire.post(frame))
+    this.#outbox = new Outbox(wire, (frame) => wire.post(frame))
     wire.listen((frame) => readItems(frame, this.#onItem))
   }
 
@@ -56,6 +56,13 @@ export class Caller {
   /** Calls a member, and ignores its result. */
   tell(...call: Call): void {
     if (!this.isClosed) this.#outbox.add(ITEM.tell, 0, call, call[0])
+  }
+
+  /** The same, but it blocks until what the member has emitted is ready to be received. */
+  tellAndWait(...call: Call): void {
+    if (this.isClosed) return
+    this.#outbox.add(ITEM.ask, 0, call, call[0])
+    this.#awaitReply()
   }
 
   /** Blocks until the member has returned: no longer than a node in this thread would block. */

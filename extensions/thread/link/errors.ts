@@ -35,8 +35,20 @@ export class Errors {
   }
 
   pack(thrown: unknown, depth = 0): Thrown {
+    try {
+      return this.#pack(thrown, depth)
+    } catch {
+      // What cannot be read or encoded stays behind, such as the request of an HTTP client.
+      return { value: undefined }
+    }
+  }
+
+  #pack(thrown: unknown, depth: number): Thrown {
     if (this.failure !== undefined && thrown === this.failure.cause) return 'the failure'
-    if (!isInstance(thrown, Error) || depth > MAX_DEPTH) return { value: ifEncodable(thrown) }
+    if (!isInstance(thrown, Error) || depth > MAX_DEPTH) {
+      encode(thrown, 'message', 'error')
+      return { value: thrown }
+    }
     const names = new Set(['name', 'message', ...Object.getOwnPropertyNames(thrown)])
     const fields = [...names].map((it) => [it, this.pack(Reflect.get(thrown, it), depth + 1)])
     return { classes: classesOf(thrown), fields: Object.fromEntries(fields) as never }
@@ -63,14 +75,4 @@ function classesOf(error: Error): string[] {
   for (let it: unknown = error; (it = Object.getPrototypeOf(it)) !== null;)
     names.push((it as object).constructor.name)
   return names[0] === 'Error' ? [error.name] : names
-}
-
-/** A field such as the request of an HTTP client stays behind. */
-function ifEncodable(value: unknown): unknown {
-  try {
-    encode(value, 'message', 'error')
-    return value
-  } catch {
-    return undefined
-  }
 }

@@ -5,6 +5,7 @@ import { HEADER_BYTES } from '../../../adapters/net/frame.ts'
 import { decode } from '../../../lib/codec/decode.ts'
 import { encode } from '../../../lib/codec/encode.ts'
 import { encodeState } from '../../../lib/codec/encodeState.ts'
+import type { Wire } from './wire.ts'
 
 export const ITEM = {
   /** From the application, each with the path of a member and its arguments. The last two get a reply at once. */
@@ -34,6 +35,7 @@ export class Outbox {
   #isDue = false
 
   constructor(
+    private readonly wire: Wire,
     private readonly post: (frame: Uint8Array) => void,
     private readonly afterTurn?: () => void,
   ) {}
@@ -45,8 +47,7 @@ export class Outbox {
     this.#writer.item(isState ? code | AS_STATE : code, id, 0)
     this.#writer.writeBytes(bytes)
     if (this.#writer.isFull) this.flush()
-    // The tick of a microtask follows all microtasks, and waits for no timer or socket that could block.
-    if (!this.#isDue) void Promise.resolve().then(() => process.nextTick(this.#endTurn))
+    if (!this.#isDue) this.wire.atEndOfTurn(this.#endTurn)
     this.#isDue = true
   }
 

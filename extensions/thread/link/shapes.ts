@@ -27,7 +27,7 @@ export interface Facts {
 /** An event of a stream whose handler runs in the application. That ends each turn with `settle`. */
 export type Turn<T> =
   | readonly [type: 'value', value: T]
-  | readonly [type: 'handle', value: T, turn: number]
+  | readonly [type: 'handle', value: T, turn: number, isBacklog: boolean]
   | readonly [type: 'abort', value: null, turn: number]
 
 export type Settlement = 'done' | 'aborted' | { readonly error: Thrown }

@@ -1,7 +1,8 @@
 // Moves frames between the two threads. Shared counters let each side wait for the other without its event loop.
 import { MessageChannel, receiveMessageOnPort, type MessagePort } from 'node:worker_threads'
 
-interface Wire {
+export interface Wire {
+  atEndOfTurn(work: () => void): void
   post(frame: Uint8Array): void
   listen(receive: (frame: Uint8Array) => void): void
 }
@@ -49,8 +50,14 @@ export function createPorts(): readonly [caller: Ports, callee: Ports] {
   ]
 }
 
+/** The tick of a microtask follows all microtasks, and waits for no timer or socket that could block. */
+export const atEndOfTurn = (work: () => void): void => void Promise.resolve().then(() => process.nextTick(work))
+
+/** A transfer costs more than a small copy, and the first one makes V8 check each later use of a typed array. */
+const TRANSFER_BYTES = 2 ** 20
+
 const send = (port: MessagePort, frame: Uint8Array): void =>
-  port.postMessage(frame, [frame.buffer as ArrayBuffer])
+  port.postMessage(frame, frame.length < TRANSFER_BYTES ? undefined : [frame.buffer as ArrayBuffer])
 
 const take = (port: MessagePort) => receiveMessageOnPort(port)?.message as Uint8Array | undefined
 
@@ -68,6 +75,7 @@ export function callerWire({ frames, replies, counters }: Ports): CallerWire {
   const probe = (): unknown => replies.postMessage(0)
   const whileOpen = probe()
   return {
+    atEndOfTurn,
     post: (frame) => (send(frames, frame), count(counters, ACTIONS)),
     listen(receive) {
       frames.on('message', (frame: Uint8Array) => {
@@ -92,6 +100,7 @@ export function callerWire({ frames, replies, counters }: Ports): CallerWire {
 }
 
 export const calleeWire = ({ frames, replies, counters }: Ports): CalleeWire => ({
+  atEndOfTurn,
   post: (frame) => send(frames, frame),
   listen: (receive) => void frames.on('message', receive),
   reply(frame) {

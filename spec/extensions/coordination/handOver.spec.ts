@@ -57,9 +57,7 @@ async function start(
   }
   await Promise.all(nodes.map((node) => node.ready()))
   const starts: string[] = []
-  const handles = await Promise.all(
-    nodes.map(async (node) => (inThread ? (await handleOf(node).started).node : node)),
-  )
+  const handles = nodes.map((node) => (inThread ? handleOf(node).node : node))
   const queues = handles.map((node) =>
     coordinate(node, { sessionTimeout: 3_600_000 }).queue<string>('q'),
   )

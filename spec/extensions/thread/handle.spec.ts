@@ -32,8 +32,8 @@ import { add, ITEMS, machine } from './machine.ts'
 
 async function start(options: object = {}) {
   const replica = await replicaInMemory({ machine, directory: '', log: false, ...options } as never)
-  const { started, ...lanes } = handleOf(replica, options)
-  const node = (await started).node as unknown as ThreadOf<typeof machine>
+  const { node: handle, ...lanes } = handleOf(replica, options)
+  const node = handle as unknown as ThreadOf<typeof machine>
   onTestFinished(() => node.stop())
   return { node, replica: replica as unknown as rxraft.NodeOf<typeof machine>, ...lanes }
 }

@@ -1,14 +1,14 @@
 // Both sides of `rxraft/thread` in one thread, so that virtual time and the sources themselves can run them.
 import { noop } from 'rxjs'
 import { serverForThread as serverOf } from 'rxraft/coordination'
-import { createHandle, type Handle } from '../../../extensions/thread/handle/createHandle.ts'
+import { createHandle } from '../../../extensions/thread/handle/createHandle.ts'
 import type { AnyReplica } from '../../../extensions/thread/host/calls.ts'
 import { serve, type Host } from '../../../extensions/thread/host/serve.ts'
 import { Callee } from '../../../extensions/thread/link/callee.ts'
 import { Caller } from '../../../extensions/thread/link/caller.ts'
 import { Errors } from '../../../extensions/thread/link/errors.ts'
 import type { Facts } from '../../../extensions/thread/link/shapes.ts'
-import { weightOf } from '../../../extensions/thread/link/wire.ts'
+import { atEndOfTurn, weightOf } from '../../../extensions/thread/link/wire.ts'
 
 /** Delivers frames in a later turn, as a port does. */
 class Lane {
@@ -17,10 +17,12 @@ class Lane {
   frames = 0
   readonly #waiting: Uint8Array[] = []
 
+  constructor(private readonly later: (work: () => void) => unknown = setImmediate) {}
+
   readonly post = (frame: Uint8Array): void => {
     this.frames++
     this.#waiting.push(frame)
-    setImmediate(() => this.isPaused || this.drain())
+    this.later(() => this.isPaused || this.drain())
   }
 
   readonly drain = (): void => {
@@ -29,11 +31,12 @@ class Lane {
 }
 
 /** Nothing can block here, so the node never waits for the application. `toApplication.isPaused` stands for a blocked one. */
-export function handleOf(replica: object, options: Host['options'] = {}) {
-  const [toNode, toApplication] = [new Lane(), new Lane()]
+export function handleOf(replica: object, options: Host['options'] = {}, later?: (work: () => void) => void) {
+  const [toNode, toApplication] = [new Lane(later), new Lane(later)]
   const replies: Uint8Array[] = []
   let received = 0
   const callee = new Callee({
+    atEndOfTurn: later ?? atEndOfTurn,
     post: toApplication.post,
     listen: (receive) => (toNode.receive = receive),
     reply: (frame) => replies.push(frame),
@@ -46,6 +49,7 @@ export function handleOf(replica: object, options: Host['options'] = {}) {
   const errors = new Errors()
   const caller = new Caller(
     {
+      atEndOfTurn: later ?? atEndOfTurn,
       post: toNode.post,
       listen: (receive) =>
         (toApplication.receive = (frame) => ((received += weightOf(frame)), receive(frame))),
@@ -55,8 +59,6 @@ export function handleOf(replica: object, options: Host['options'] = {}) {
     errors,
   )
   serve(replica as AnyReplica, callee, { hangTimeout: 10_000, options, serverOf, supervise: noop })
-  const started: Promise<Handle> = caller
-    .promise<Facts>('start')
-    .then((facts) => createHandle(caller, facts, options.codec as never))
-  return { started, errors, toNode, toApplication }
+  const { node } = createHandle(caller, caller.ask<Facts>('start'), options.codec as never)
+  return { node, errors, toNode, toApplication }
 }

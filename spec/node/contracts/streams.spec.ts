@@ -16,6 +16,7 @@ import {
   Subscription,
   take,
   takeUntil,
+  tap,
   throwError,
   timer,
   toArray,
@@ -349,8 +350,7 @@ describe('the laws of the streams', () => {
 
     const abort = new AbortController()
     const read$ = interval(1).pipe(mergeMap(() => node.query('total')))
-    const answers$ = read$.pipe(takeUntil(fromEvent(abort.signal, 'abort')), toArray())
-    timer(20).subscribe(() => abort.abort())
+    const answers$ = read$.pipe(tap(() => timer(0).subscribe(() => abort.abort())), takeUntil(fromEvent(abort.signal, 'abort')), toArray())
     expect((await lastValueFrom(answers$)).length).toBeGreaterThan(0)
     expect(await resultOf(node, 1)).toMatchObject({ type: 'applied' })
   })

@@ -2,6 +2,7 @@ import { catchError, connectable, EMPTY, map, noop, retry, share, tap, type Obse
 import { describe, expect, it } from 'vitest'
 import { combine, ConsumerBehind, partsOf } from '../../../node/main.ts'
 import { account, bank, collect, upTo } from './support.ts'
+import { catchUp } from '../../support/production.ts'
 
 type Commit = { readonly command: number }
 type Commits = Observable<Commit>
@@ -54,7 +55,9 @@ describe.each(['node', 'part'])('a consumer of a %s that is behind', (owner) => 
     const errors = collect(mailer$.pipe(tap(noop)))
     const caught = catchError((error: unknown) => (errors.push(error), EMPTY))
     mailer$.pipe(caught).subscribe()
+    catchUp()
     mailer$.pipe(tap(noop)).pipe(caught).subscribe()
+    catchUp()
     expect(errors).toEqual(Array(3).fill(expect.any(ConsumerBehind)))
   })
 })

@@ -6,7 +6,7 @@ import { journal, write as writeWords } from '../scenarios/support.ts'
 import { marbles } from '../../operators/support.ts'
 import { append, Servers } from '../machines/durable/support.ts'
 import { account, bank, brief, collect, upTo } from './support.ts'
-import { cluster, raft } from '../../support/production.ts'
+import { cluster, raft, catchUp } from '../../support/production.ts'
 import { withoutCommitNews } from '../../support/withoutCommitNews.ts'
 
 const marks = ({ command, ok, isReplay }: Commit<number>) => [command, ok, isReplay]
@@ -198,7 +198,9 @@ describe('for await', () => {
 
   it('throws the error of the stream', async () => {
     const witness = bank({ witnesses: ['c'] }).servers.node('c')
-    await expect(witness.follow()[Symbol.asyncIterator]().next()).rejects.toThrow(NoState)
+    const first = witness.follow()[Symbol.asyncIterator]().next()
+    catchUp()
+    await expect(first).rejects.toThrow(NoState)
   })
 })
 

@@ -2,6 +2,7 @@ import { noop, type Observable } from 'rxjs'
 import type { LinkOperator } from '../../../adapters/transport/memory.ts'
 import type { FollowEvent, Machine, Notice } from '../../../node/main.ts'
 import { VirtualClock, type ClusterOptions } from '../../../extensions/testing/index.ts'
+import { catchUp } from '../../support/production.ts'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
 
 /** A balance that refuses an overdraft. */
@@ -66,6 +67,7 @@ export function collect<T>(
     next: (value) => values.push(show(value)),
     error: (error: unknown) => values.push(error),
   })
+  catchUp()
   return values
 }
 

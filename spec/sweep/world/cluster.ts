@@ -101,10 +101,10 @@ export class Cluster {
     })
   }
 
-  async hideSubject(): Promise<void> {
+  hideSubject(): void {
     const hidden = (this.#hidden = this.subject)
     this.#thread = handleOf(hidden, { heartbeat: 100 })
-    this.subject = (await within(1_000, this.#thread.started)).node as unknown as Node
+    this.subject = this.#thread.node as unknown as Node
     if (this.peer === hidden) this.peer = this.subject
   }
 

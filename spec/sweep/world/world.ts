@@ -84,7 +84,7 @@ export class World {
     process.env['NODE_ENV'] = setup.isInProduction ? 'production' : 'development'
     console.warn = (text: unknown) => this.warnings.push(String(text))
     await (host === 'replica' ? cluster.startReplicas() : cluster.startNodes())
-    if (setup.inThread) await cluster.hideSubject()
+    if (setup.inThread) cluster.hideSubject()
     this.watchdog = this.node.role$.subscribe({ error: (error: unknown) => (this.failure = error) })
     if (host === 'client') await this.#startClient()
     if (hasCoordination) await this.#startCoordination()

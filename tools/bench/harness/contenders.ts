@@ -41,14 +41,14 @@ export type Rival = (typeof RIVALS)[number]
 export const contenderNamed = (name: Rival | 'rxraft', rows: number, environment: Environment) =>
   name === 'etcd' ? etcdContender(rows, environment) : rxraftContender(name, rows, environment)
 
-/** Bundles the sources of a release, or else those of this tree. */
+/** Bundles the sources of a release, or else those of this tree. `replica` and `thread` load the built package. */
 async function rxraftContender(
   name: Exclude<Rival, 'etcd'> | 'rxraft',
   rows: number,
   environment: Environment,
 ): Promise<Contender> {
-  const script = await (name === 'rxraft' || name === 'replica' || name === 'thread'
-    ? unreleased(scriptOf(name === 'thread' ? 'replica' : name), environment.directory)
+  const script = name === 'replica' || name === 'thread' ? scriptOf('replica') : await (name === 'rxraft'
+    ? unreleased(scriptOf(name), environment.directory)
     : released(scriptOf('rxraft'), name))
   const ports = await freePorts(3)
   const directory = mkdtempSync(join(environment.directory, 'writes-'))

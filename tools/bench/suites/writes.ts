@@ -70,12 +70,14 @@ export const writes: Suite = {
     const missing = beside.includes('etcd') ? etcdIsMissing() : undefined
     if (missing !== undefined) print(missing)
     const rivals = beside.filter((name) => name !== 'etcd' || missing === undefined)
+    // `--outstanding 255` asks only for the rows in which a thread has aims.
+    const isBrief = beside.includes('thread') && String(effort.outstanding) === '255'
     const contenders: Contender[] = []
     try {
-      for (const name of ['rxraft', ...rivals] as const)
+      for (const name of isBrief ? rivals : (['rxraft', ...rivals] as const))
         contenders.push(await contenderNamed(name, rows, environment))
       await fillAll(contenders, rows)
-      const runs = await allRuns(contenders, effort, print)
+      const runs = await (isBrief ? briefRuns : allRuns)(contenders, effort, print)
       const { figures, ratios } = compare(contenders, runs, rows === AIMED_ROWS)
       print(`\n${formatGrid(figures)}\n\n${formatGrid(ratios)}`)
       return [...figures, ...ratios]
@@ -98,6 +100,27 @@ async function allRuns(
   }
   return all
 }
+
+/** All runs share their processes. */
+const briefRuns: typeof allRuns = (contenders, { runs, seconds }, print) =>
+  sideBySide(contenders, async (clusters) => {
+    const servers = clusters.flatMap((it) => it.servers)
+    await actAll(servers, 'watch')
+    await actAll(servers, 'warmUp', WARM_UP_CALLS)
+    const memory = await Promise.all(clusters.map(residentMegabytes))
+    const all: Figures[] = []
+    for (let run = 0; run < runs; run++) {
+      const lineup = { clusters, run, print }
+      all.push({
+        [MEMORY]: memory,
+        'warm write on a follower': await latencies(lineup, 'write', 'follower'),
+        'write on a follower, busy loop': await latencies(lineup, 'write', 'follower', 'busy loop'),
+        '255 callers': await rates(lineup, 255, seconds),
+      })
+      print(`run ${run + 1} of ${runs}`)
+    }
+    return all
+  })
 
 /** The first contender is this tree. A thread is compared with what it has aims against. */
 function compare(contenders: readonly Contender[], runs: readonly Figures[], hasAims: boolean) {
@@ -123,7 +146,7 @@ function compare(contenders: readonly Contender[], runs: readonly Figures[], has
     ratios: [
       ...contenders.flatMap((it, i) => (i === 0 || i === thread ? [] : ratiosTo(0, it, i, AIMS))),
       ...contenders.flatMap((it, i) =>
-        thread > 0 && it.name in AIMS_OF_THREAD ? ratiosTo(thread, it, i, AIMS_OF_THREAD) : [],
+        thread >= 0 && it.name in AIMS_OF_THREAD ? ratiosTo(thread, it, i, AIMS_OF_THREAD) : [],
       ),
     ],
   }

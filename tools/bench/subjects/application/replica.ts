@@ -1,11 +1,10 @@
 /** An application with `replica()`, or with the same replica behind `rxraft/thread`. This file is also the module of that thread. */
 import { join } from 'node:path'
 import { isMainThread, workerData } from 'node:worker_threads'
-import { replica } from 'rxraft/replica'
+import { filter, firstValueFrom } from 'rxjs'
 import { exposeReplica, startThread, type ThreadOf } from 'rxraft/thread'
 import { fail } from '../../harness/load.ts'
 import { runWorker, type RunningSubject, type WorkerConfig } from '../../harness/worker.ts'
-import { leads } from '../../node.ts'
 import { actionsOf, type Store } from './actions.ts'
 import { machine } from './machine.ts'
 import { placeOf, settingsOf } from './settings.ts'
@@ -30,7 +29,7 @@ async function start(config: WorkerConfig): Promise<RunningSubject> {
   const { rows, inThread } = settingsOf(config)
   const node: ThreadOf<typeof machine> = await (inThread === true
     ? startThread<typeof machine>(process.argv[1]!, { workerData: config })
-    : replica(optionsOf(config)))
+    : (await import('rxraft/replica')).replica(optionsOf(config)))
   node.role$.subscribe({ error: fail })
   await node.ready()
   const store: Store = {
@@ -39,12 +38,13 @@ async function start(config: WorkerConfig): Promise<RunningSubject> {
     read: (key) => node.read({ type: 'get', key }),
     watch: () => Promise.resolve(node.commits$.subscribe()),
   }
+  const leads = async () => (await firstValueFrom(node.leader$.pipe(filter(Boolean)))).id === node.id
   const actions = {
     ...actionsOf(store, rows, placeOf(config)),
-    leads: () => leads(node),
+    leads,
     snapshot: () => node.promises.snapshot(),
   }
-  return { leads: await leads(node), actions }
+  return { leads: await leads(), actions }
 }
 
 if (isMainThread) runWorker(start)
