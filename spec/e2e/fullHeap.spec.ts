@@ -24,14 +24,14 @@ const TIMEOUT = 1_800_000
 const whenAccepted = (replica: Running, kind: Kind, from: number) =>
   eventually(async () => (await replica.call('add', kind, from, 1)).added > 0, 'room again')
 
-const CELLS = [64, 256].flatMap((heap) => KINDS.map((kind) => [heap, kind] as const))
+const CELLS = [64, 256].flatMap((heap) => KINDS.map((kind) => [heap, kind, false] as const))
 
-for (const [heap, kind] of CELLS) {
+for (const [heap, kind, inThread] of [...CELLS, [64, 'wide rows', true] as const]) {
   it(
-    `three heaps of ${heap} MiB refuse more ${kind}, restart, replace a disk, and go on after deletes`,
-    { ...releaseUnless(heap === 64 && kind === 'wide rows'), timeout: TIMEOUT },
+    `three heaps of ${heap} MiB${inThread ? ' in threads' : ''} refuse more ${kind}, restart, replace a disk, and go on after deletes`,
+    { ...releaseUnless(heap === 64 && kind === 'wide rows' && !inThread), timeout: TIMEOUT },
     async () => {
-      const { start, startAll, processes } = await replicas([heap, heap, heap])
+      const { start, startAll, processes } = await replicas([heap, heap, heap], inThread)
       const first = await startAll()
       if (kind.includes('consumer')) for (const it of first) await it.call('consume')
       const { added, next, refusal } = await fill(first[1]!, kind)

@@ -1,8 +1,10 @@
 // A replica that adds one kind of data until it is refused, and then gets rid of it.
+import { isMainThread } from 'node:worker_threads'
 import { combine, defineMachine, isRaftError, partsOf } from 'rxraft'
 import { coordinate, coordination, enqueue } from 'rxraft/coordination'
 import { replica } from 'rxraft/replica'
 import { Table } from 'rxraft/table'
+import { exposeReplica, startThread, type ThreadOf } from 'rxraft/thread'
 import { firstValueFrom, take, toArray } from 'rxjs'
 import { answerCalls } from '../../../tools/rig/calls.ts'
 
@@ -10,6 +12,7 @@ export interface Settings {
   readonly directory: string
   readonly discover: readonly string[]
   readonly listen: string
+  readonly inThread: boolean
 }
 
 type Rows = Table<number, object>
@@ -50,14 +53,20 @@ const list = defineMachine({
 })
 
 const machine = combine({ app, list, ...coordination })
-const node = await replica({
-  ...(JSON.parse(process.argv[2]!) as Settings),
+const { inThread, ...settings } = JSON.parse(process.argv[2]!) as Settings
+const options = {
+  ...settings,
   machine,
   electionTimeout: [3000, 4500],
   proposeTimeout: 60_000,
   queryTimeout: 60_000,
-  handleSignals: true,
-})
+} as const
+// This file is also the module of the thread.
+const node: ThreadOf<typeof machine> = await (!isMainThread
+  ? exposeReplica(options)
+  : inThread
+    ? startThread<typeof machine>(process.argv[1]!, { handleSignals: true })
+    : replica({ ...options, handleSignals: true }))
 const { app: rows, list: arrays } = partsOf(node, machine)
 const coordinator = coordinate(node, { timeout: 60_000 })
 const mails = coordinator.queue<number>('mails')
@@ -154,4 +163,4 @@ const functions = {
 
 export type Replica = typeof functions
 
-answerCalls(functions)
+if (isMainThread) answerCalls(functions)

@@ -16,7 +16,7 @@ export const whenReady = (replica: Running) =>
   eventually(() => replica.call('isReady'), 'a ready replica', { within: 900_000 })
 
 /** Replicas in processes of their own, with heaps of these MiB. */
-export async function replicas(heaps: readonly number[]) {
+export async function replicas(heaps: readonly number[], inThread = false) {
   const root = newDirectory()
   const program = compile('spec/e2e/fullHeap/replica.ts', { rxraft: 'sources' })
   const discover = (await freePorts(heaps.length)).map((port) => `127.0.0.1:${port}`)
@@ -24,7 +24,7 @@ export async function replicas(heaps: readonly number[]) {
   onTestFailed(() => console.error(processes.report()))
   onTestFinished(() => processes.killAll())
   function start(i: number, disk = String(i)): Running {
-    const settings: Settings = { directory: join(root, disk), discover, listen: discover[i]! }
+    const settings: Settings = { directory: join(root, disk), discover, listen: discover[i]!, inThread }
     const args = [`--max-old-space-size=${heaps[i]}`, program, JSON.stringify(settings)]
     const child = startNode(args, { stdio: ['ignore', 'pipe', 'pipe', 'ipc'] })
     const caller = new Caller<Replica>(child.process)
