@@ -16,7 +16,7 @@ export interface ThreadOptions {
   readonly hangTimeout?: number
   /** What the module gets as `workerData` of `node:worker_threads`. Default: none. */
   readonly workerData?: unknown
-  /** As for a `Worker`. Default: a heap as large as that of the application. */
+  /** As for a `Worker`. Default: a heap as large as that of the application, with 24 MiB for new objects. */
   readonly resourceLimits?: ResourceLimits
   /** Your own classes of errors, so that `instanceof` works on what the machine throws. Default: none. */
   readonly errors?: readonly (abstract new (...values: never[]) => Error)[]

@@ -9,6 +9,7 @@ import type { ApplyOptions, ProposalProgress, ProposeOptions, StopOptions } from
 import { validateRequestId } from '../../../node/calls/proposals/createPropose.ts'
 import { checkStopTimeout } from '../../../node/calls/work.ts'
 import { LEAVE_TIMEOUT_MS, ON_PAUSE, type OnPause } from '../../replica/leaveInSteps.ts'
+import { ITEM } from '../link/items.ts'
 import type { Recode } from '../link/shapes.ts'
 import type { Life } from './life.ts'
 import type { StopTasks } from './stopTasks.ts'
@@ -43,7 +44,7 @@ export function callsOf(life: Life, recode: Recode, tasks: StopTasks) {
         : new Promise((next, fail) => {
             const error = (cause: unknown): void => fail(boundary.rejection(cause))
             const call = ['apply', life.encode(command), options?.timeout] as const
-            caller.open(call, { next, error, complete: noop })
+            caller.open(call, { next, error, complete: noop }, options?.timeout === undefined ? ITEM.apply : ITEM.open)
           }),
 
     propose(command: unknown, given: ProposeOptions = {}): Observable<Progress> {

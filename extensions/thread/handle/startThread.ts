@@ -19,6 +19,9 @@ import { programFor, startError, urlOf } from './module.ts'
 
 const HANG_TIMEOUT_MS = 10_000
 
+/** A second heap with V8's own limit for new objects would add much more to the process. */
+const YOUNG_MIB = 24
+
 /**
  * Runs a replica in a worker thread, so that a busy event loop does not slow the cluster. `module` calls `exposeReplica`.
  *
@@ -42,6 +45,7 @@ export async function startThread<M = AnyMachine>(
   const supervisor = supervisorFor(handleSignals)
   const worker = startForApplication(programFor(url), options.workerData, {
     maxOldGenerationSizeMb: Math.floor(heapLimit() / 2 ** 20),
+    maxYoungGenerationSizeMb: YOUNG_MIB,
     ...options.resourceLimits,
   })
   const [own, other] = createPorts()

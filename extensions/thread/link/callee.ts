@@ -54,7 +54,7 @@ export class Callee {
     const call = value as Call
     if (code === ITEM.cancel) return this.#open.get(id)?.unsubscribe()
     if (code === ITEM.tell) return callSafely(() => this.#call(call))
-    if (code === ITEM.open) return this.#serve(id, call)
+    if (code === ITEM.open || code === ITEM.apply) return this.#serve(id, call)
     if (code === ITEM.ask) this.#serve(id, call, this.#replies)
     else {
       const early: unknown[] = []

@@ -28,7 +28,8 @@ export class Caller {
     do this.#lastId = (this.#lastId + 1) >>> 0
     while (this.#open.has(this.#lastId))
     const id = this.#lastId
-    this.#outbox.add(code, id, call, call[0])
+    if (code === ITEM.apply) this.#outbox.addBytes(code, id, call[1] as Uint8Array)
+    else this.#outbox.add(code, id, call, call[0])
     this.#open.set(id, observer)
     return id
   }

@@ -19,6 +19,8 @@ export const ITEM = {
   last: 7,
   error: 8,
   complete: 9,
+  /** Short for `open` of `apply` without options. It has only the bytes of the command. */
+  apply: 10,
 } as const
 
 export type ItemCode = (typeof ITEM)[keyof typeof ITEM]
@@ -44,7 +46,11 @@ export class Outbox {
   add(code: ItemCode, id: number, value: unknown, name: string, isState = false): void {
     const bytes =
       value === null ? NULL : isState ? encodeState(value) : encode(value, 'message', name)
-    this.#writer.item(isState ? code | AS_STATE : code, id, 0)
+    this.addBytes(isState ? code | AS_STATE : code, id, bytes)
+  }
+
+  addBytes(code: number, id: number, bytes: Uint8Array): void {
+    this.#writer.item(code, id, 0)
     this.#writer.writeBytes(bytes)
     if (this.#writer.isFull) this.flush()
     if (!this.#isDue) this.wire.atEndOfTurn(this.#endTurn)
@@ -78,6 +84,7 @@ export function readItems(
 ): void {
   for (const reader = new ByteReader(frame.subarray(HEADER_BYTES)); !reader.isAtEnd;) {
     const [code, id] = [reader.u8(), reader.u32()]
-    onItem((code & ~AS_STATE) as ItemCode, id, reader.read(code & AS_STATE ? asState : asMessage))
+    if (code === ITEM.apply) onItem(code, id, ['apply', reader.readBytes()])
+    else onItem((code & ~AS_STATE) as ItemCode, id, reader.read(code & AS_STATE ? asState : asMessage))
   }
 }

@@ -78,7 +78,7 @@ it('serves calls in order, with their errors, also while the application blocks'
   await expect(node.read(ITEMS)).rejects.toMatchObject({ code: 'stopped', outcome: 'none' })
 })
 
-it('a consumer of a busy application handles a backlog without a turn of its loop for each commit', async () => {
+it('a consumer of a busy application handles a backlog without a turn of its loop for each commit', { tags: 'release' }, async () => {
   const { node } = await start()
   await Promise.all(Array.from({ length: 200 }, (_, i) => node.apply(add(i))))
   let turn = 0
