@@ -10,7 +10,8 @@ import { VirtualCluster } from '../support/virtualCluster.ts'
 
 const OLD = await loadRelease('0.7')
 
-const onlyCoordination = ({ engine, parts }: typeof NEW): object => engine.combine(parts.coordination)
+const onlyCoordination = ({ engine, parts }: typeof NEW): object =>
+  engine.combine(parts.coordination)
 
 /** Three servers that a release has begun, and `a` leads. */
 async function clusterOf(first: typeof NEW, ms = 1, machineOf = onlyCoordination) {

@@ -153,7 +153,8 @@ export class Writer<C, R> {
     const version = context?.version ?? readNumber(this.connection.prepare('pragma user_version'))
     const level = context?.seal ?? 0
     this.#guard.setRules(rulesAt(level, 'command'))
-    const attempt = (some: typeof entries) => withEntryLevel(level, () => this.#attempt(some, version))
+    const attempt = (some: typeof entries) =>
+      withEntryLevel(level, () => this.#attempt(some, version))
     const results = attempt(entries)
     if (entries.length === 1 || !results.isUndone) return results.list
     return entries.map((entry, i) => {

@@ -21,7 +21,8 @@ interface Applied {
 /** The queues to which a kind of command is expected to add a job. */
 type Forecast = readonly [kind: string, queues: readonly string[]]
 
-const expectedOf = (habit?: Habit): readonly string[] => (habit && habit.score > 0 ? habit.queues : [])
+const expectedOf = (habit?: Habit): readonly string[] =>
+  habit && habit.score > 0 ? habit.queues : []
 
 function habitAfter(habit: Habit | undefined, queues: readonly string[]): Habit {
   if (habit === undefined) return { queues, score: 1 }

@@ -5,7 +5,12 @@ import { Stopped } from '../../../lib/protocol/errors.ts'
 import { answerOf } from '../../../lib/support/answerOf.ts'
 import { monotonicScheduler as scheduler } from '../../../lib/support/monotonic.ts'
 import { callSafely } from '../../../lib/support/report.ts'
-import type { ApplyOptions, ProposalProgress, ProposeOptions, StopOptions } from '../../../lib/types/node.ts'
+import type {
+  ApplyOptions,
+  ProposalProgress,
+  ProposeOptions,
+  StopOptions,
+} from '../../../lib/types/node.ts'
 import { validateRequestId } from '../../../node/calls/proposals/createPropose.ts'
 import { checkStopTimeout } from '../../../node/calls/work.ts'
 import { LEAVE_TIMEOUT_MS, ON_PAUSE, type OnPause } from '../../replica/leaveInSteps.ts'
@@ -44,7 +49,11 @@ export function callsOf(life: Life, recode: Recode, tasks: StopTasks) {
         : new Promise((next, fail) => {
             const error = (cause: unknown): void => fail(boundary.rejection(cause))
             const call = ['apply', life.encode(command), options?.timeout] as const
-            caller.open(call, { next, error, complete: noop }, options?.timeout === undefined ? ITEM.apply : ITEM.open)
+            caller.open(
+              call,
+              { next, error, complete: noop },
+              options?.timeout === undefined ? ITEM.apply : ITEM.open,
+            )
           }),
 
     propose(command: unknown, given: ProposeOptions = {}): Observable<Progress> {

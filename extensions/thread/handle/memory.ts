@@ -15,5 +15,8 @@ export function reportMemory(life: Life): void {
     map(() => true),
   )
   report(false)
-  merge(collected$, life.stream('pulse$').pipe(map(() => false))).subscribe({ next: report, error: noop })
+  merge(collected$, life.stream('pulse$').pipe(map(() => false))).subscribe({
+    next: report,
+    error: noop,
+  })
 }

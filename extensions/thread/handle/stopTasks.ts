@@ -20,7 +20,9 @@ export class StopTasks {
   constructor(private readonly life: Life) {
     life.isStopping = () => this.isStopping
     const handling = { title: '', handle: () => this.beginAll() }
-    this.#stopping = handled(life, life.stream<Turn<null>>('stopping$'), handling).subscribe({ error: noop })
+    this.#stopping = handled(life, life.stream<Turn<null>>('stopping$'), handling).subscribe({
+      error: noop,
+    })
   }
 
   /** A stopping node accepts calls until it has heard of all tasks. */

@@ -61,7 +61,11 @@ export function streamsOf(node: AnyReplica, callee: Callee, turns: Turns, recode
     consume: (name: string, options: ConsumeOptions, isWatched: boolean, part?: PartName) =>
       turns.handled<object>((handle) => {
         const own = part ? { ...options, [ALL_PARTS]: ownerTest(part) } : options
-        const handled$ = node.consume(name, asRemote((commit: object) => handle(recode(commit))), own)
+        const handled$ = node.consume(
+          name,
+          asRemote((commit: object) => handle(recode(commit))),
+          own,
+        )
         return (isWatched ? handled$ : asUnwatched(handled$)).pipe(map(recode))
       }),
 

@@ -1,4 +1,15 @@
-import { AsyncSubject, defer, EMPTY, firstValueFrom, map, mergeMap, NEVER, Observable, tap, throwError } from 'rxjs'
+import {
+  AsyncSubject,
+  defer,
+  EMPTY,
+  firstValueFrom,
+  map,
+  mergeMap,
+  NEVER,
+  Observable,
+  tap,
+  throwError,
+} from 'rxjs'
 import type { Callee } from '../link/callee.ts'
 import type { Paced, Settlement, Turn } from '../link/shapes.ts'
 

@@ -85,6 +85,7 @@ export function readItems(
   for (const reader = new ByteReader(frame.subarray(HEADER_BYTES)); !reader.isAtEnd;) {
     const [code, id] = [reader.u8(), reader.u32()]
     if (code === ITEM.apply) onItem(code, id, ['apply', reader.readBytes()])
-    else onItem((code & ~AS_STATE) as ItemCode, id, reader.read(code & AS_STATE ? asState : asMessage))
+    else
+      onItem((code & ~AS_STATE) as ItemCode, id, reader.read(code & AS_STATE ? asState : asMessage))
   }
 }

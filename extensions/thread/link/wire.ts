@@ -51,7 +51,8 @@ export function createPorts(): readonly [caller: Ports, callee: Ports] {
 }
 
 /** The tick of a microtask follows all microtasks, and waits for no timer or socket that could block. */
-export const atEndOfTurn = (work: () => void): void => void Promise.resolve().then(() => process.nextTick(work))
+export const atEndOfTurn = (work: () => void): void =>
+  void Promise.resolve().then(() => process.nextTick(work))
 
 /** A transfer costs more than a small copy, and the first one makes V8 check each later use of a typed array. */
 const TRANSFER_BYTES = 2 ** 20

@@ -24,7 +24,12 @@ export async function replicas(heaps: readonly number[], inThread = false) {
   onTestFailed(() => console.error(processes.report()))
   onTestFinished(() => processes.killAll())
   function start(i: number, disk = String(i)): Running {
-    const settings: Settings = { directory: join(root, disk), discover, listen: discover[i]!, inThread }
+    const settings: Settings = {
+      directory: join(root, disk),
+      discover,
+      listen: discover[i]!,
+      inThread,
+    }
     const args = [`--max-old-space-size=${heaps[i]}`, program, JSON.stringify(settings)]
     const child = startNode(args, { stdio: ['ignore', 'pipe', 'pipe', 'ipc'] })
     const caller = new Caller<Replica>(child.process)

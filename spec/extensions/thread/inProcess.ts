@@ -31,7 +31,11 @@ class Lane {
 }
 
 /** Nothing can block here, so the node never waits for the application. `toApplication.isPaused` stands for a blocked one. */
-export function handleOf(replica: object, options: Host['options'] = {}, later?: (work: () => void) => void) {
+export function handleOf(
+  replica: object,
+  options: Host['options'] = {},
+  later?: (work: () => void) => void,
+) {
   const [toNode, toApplication] = [new Lane(later), new Lane(later)]
   const replies: Uint8Array[] = []
   let received = 0

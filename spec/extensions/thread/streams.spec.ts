@@ -73,8 +73,12 @@ beforeEach(({ task, skip }) => {
 })
 
 for (const name of SPECS) {
-  describe(`${name}, on a handle`, releaseUnless(!/backlog|pipe|lastValue/.test(name)), async () => {
-    // The query gives a new module, even if this process has run that spec.
-    await import(/* @vite-ignore */ `../../node/${name}.spec.ts?handle`)
-  })
+  describe(
+    `${name}, on a handle`,
+    releaseUnless(!/backlog|pipe|lastValue/.test(name)),
+    async () => {
+      // The query gives a new module, even if this process has run that spec.
+      await import(/* @vite-ignore */ `../../node/${name}.spec.ts?handle`)
+    },
+  )
 }

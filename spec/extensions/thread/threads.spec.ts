@@ -78,21 +78,25 @@ it('serves calls in order, with their errors, also while the application blocks'
   await expect(node.read(ITEMS)).rejects.toMatchObject({ code: 'stopped', outcome: 'none' })
 })
 
-it('a consumer of a busy application handles a backlog without a turn of its loop for each commit', { tags: 'release' }, async () => {
-  const { node } = await start()
-  await Promise.all(Array.from({ length: 200 }, (_, i) => node.apply(add(i))))
-  let turn = 0
-  const busy = setInterval(() => {
-    const end = performance.now() + 5
-    blockUntil(() => performance.now() > end)
-    turn++
-  })
-  const turns = new Set<number>()
-  await lastValueFrom(node.consume('c', () => turns.add(turn), { after: 0 }).pipe(take(200)))
-  clearInterval(busy)
-  // However slow the host is, each wait for the thread brings a second commit.
-  expect(turns.size).toBeLessThan(150)
-})
+it(
+  'a consumer of a busy application handles a backlog without a turn of its loop for each commit',
+  { tags: 'release' },
+  async () => {
+    const { node } = await start()
+    await Promise.all(Array.from({ length: 200 }, (_, i) => node.apply(add(i))))
+    let turn = 0
+    const busy = setInterval(() => {
+      const end = performance.now() + 5
+      blockUntil(() => performance.now() > end)
+      turn++
+    })
+    const turns = new Set<number>()
+    await lastValueFrom(node.consume('c', () => turns.add(turn), { after: 0 }).pipe(take(200)))
+    clearInterval(busy)
+    // However slow the host is, each wait for the thread brings a second commit.
+    expect(turns.size).toBeLessThan(150)
+  },
+)
 
 it('an application that hangs loses its leadership, its consumer and its lock', async () => {
   const discover = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)

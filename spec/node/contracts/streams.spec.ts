@@ -350,7 +350,11 @@ describe('the laws of the streams', () => {
 
     const abort = new AbortController()
     const read$ = interval(1).pipe(mergeMap(() => node.query('total')))
-    const answers$ = read$.pipe(tap(() => timer(0).subscribe(() => abort.abort())), takeUntil(fromEvent(abort.signal, 'abort')), toArray())
+    const answers$ = read$.pipe(
+      tap(() => timer(0).subscribe(() => abort.abort())),
+      takeUntil(fromEvent(abort.signal, 'abort')),
+      toArray(),
+    )
     expect((await lastValueFrom(answers$)).length).toBeGreaterThan(0)
     expect(await resultOf(node, 1)).toMatchObject({ type: 'applied' })
   })

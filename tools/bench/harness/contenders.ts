@@ -47,9 +47,12 @@ async function rxraftContender(
   rows: number,
   environment: Environment,
 ): Promise<Contender> {
-  const script = name === 'replica' || name === 'thread' ? scriptOf('replica') : await (name === 'rxraft'
-    ? unreleased(scriptOf(name), environment.directory)
-    : released(scriptOf('rxraft'), name))
+  const script =
+    name === 'replica' || name === 'thread'
+      ? scriptOf('replica')
+      : await (name === 'rxraft'
+          ? unreleased(scriptOf(name), environment.directory)
+          : released(scriptOf('rxraft'), name))
   const ports = await freePorts(3)
   const directory = mkdtempSync(join(environment.directory, 'writes-'))
   const settings = { rows, callTimeout: CALL_TIMEOUT_MS, inThread: name === 'thread' }

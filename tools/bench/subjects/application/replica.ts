@@ -38,7 +38,8 @@ async function start(config: WorkerConfig): Promise<RunningSubject> {
     read: (key) => node.read({ type: 'get', key }),
     watch: () => Promise.resolve(node.commits$.subscribe()),
   }
-  const leads = async () => (await firstValueFrom(node.leader$.pipe(filter(Boolean)))).id === node.id
+  const leads = async () =>
+    (await firstValueFrom(node.leader$.pipe(filter(Boolean)))).id === node.id
   const actions = {
     ...actionsOf(store, rows, placeOf(config)),
     leads,
