@@ -125,7 +125,7 @@ it("a command's startAt and endAt are ignored as by 0.7, in its log and beside i
   for (const id of 'ba') await deploy(id)
   expect(servers.node('c').tools.level()).toBe(6)
 
-  await servers.settle(servers.node('c').promises.seal(7))
+  await servers.settle(firstValueFrom(servers.node('c').seal(7)))
   await set({ startAt: 1e12 })
   await deploy('c')
   expect((await schedules()).map((it) => it.startAt ?? it.endAt ?? 0)).toEqual([0, 0, 0, 0, 1e12])
