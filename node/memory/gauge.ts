@@ -73,7 +73,11 @@ export function gaugeOfProcess(processes = () => 1): Gauge | undefined {
       const total = isNear ? Math.min(estimate, process.memoryUsage.rss()) : estimate
       return { heap, young, buffers, container: total }
     },
-    collect: (when) => Promise.all([when === 'eager' ? collectSoon(collector) : collector.next(when), isNear && other?.collect()]),
+    collect: (when) =>
+      Promise.all([
+        when === 'eager' ? collectSoon(collector) : collector.next(when),
+        isNear && other?.collect(),
+      ]),
   }
 }
 

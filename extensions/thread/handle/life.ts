@@ -1,4 +1,4 @@
-import { defer, EMPTY, merge, noop, Observable, ReplaySubject, share, Subject } from 'rxjs'
+import { defer, EMPTY, map, merge, noop, Observable, ReplaySubject, share, Subject } from 'rxjs'
 import { NodeBoundary } from '../../../lib/boundary/nodeBoundary.ts'
 import { copierOf } from '../../../lib/boundary/copies.ts'
 import { SelfWaits } from '../../../lib/boundary/selfWaits.ts'
@@ -10,6 +10,9 @@ import { reportUnhandledError } from '../../../lib/support/report.ts'
 import type { Call, Caller } from '../link/caller.ts'
 import type { Thrown } from '../link/errors.ts'
 import type { Facts } from '../link/shapes.ts'
+
+/** The boundary counts on each subscriber getting an object of its own, as from a node. */
+const ownObject = <T>(value: T): T => (value?.constructor === Object ? { ...value } : value)
 
 /** What the application knows of its node's end, and the calls that depend on that. */
 export class Life {
@@ -102,10 +105,10 @@ export class Life {
       replayed = early.slice(-1).map((sent) => fold(sent))
       return () => this.caller.cancel(id)
     }).pipe(share())
-    return new Observable((subscriber) => {
+    return new Observable<T>((subscriber) => {
       if (this.hasEnded) return subscriber.complete()
       if (!shared$.subscribe(subscriber).closed) for (const it of replayed) subscriber.next(it)
-    })
+    }).pipe(map(ownObject))
   }
 
   #refuse(): void {

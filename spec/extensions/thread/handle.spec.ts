@@ -186,6 +186,12 @@ describe('calls', () => {
 })
 
 describe('streams', () => {
+  it('give each subscriber an object of its own', async () => {
+    const { node } = await start()
+    node.role$.subscribe((role) => Object.assign(role, { isChanged: true }))
+    expect(await firstValueFrom(node.role$)).not.toHaveProperty('isChanged')
+  })
+
   it('replay at once, and cross only while they have a subscriber', async () => {
     const { node, replica, toApplication } = await start()
     let status: unknown
