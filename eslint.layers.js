@@ -15,6 +15,7 @@ const ADAPTER_VALUES = [
   './lib/protocol/clock/chance.ts',
   './lib/protocol/comparison/hashValue.ts',
   './lib/protocol/levels.ts',
+  './lib/support/entryLevel.ts',
   ...[
     './lib/protocol/errors.ts',
     './lib/protocol/errors/lackOf.ts',

@@ -92,9 +92,7 @@ describe.each(['a replica', 'the handle of a thread'])('on %s', (host) => {
     const warnings: string[] = []
     const log = ({ code, message }: Notice) => code === 'never-subscribed' && warnings.push(message)
     const replica = await replicaInMemory({ machine, directory: '', log, ...options })
-    const node = (host === 'a replica'
-      ? replica
-      : handleOf(replica).node) as unknown as Node
+    const node = (host === 'a replica' ? replica : handleOf(replica).node) as unknown as Node
     onTestFinished(() => node.stop())
     return { node, warnings, ...partsOf(node, machine) }
   }

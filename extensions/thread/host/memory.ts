@@ -6,7 +6,8 @@ const COLLECTION_MS = 1_000
 
 /** The application has a heap of its own, but fills the same container. */
 export class ApplicationMemory implements OtherThread {
-  readonly collectionWanted$ = new Subject<null>()
+  readonly #wanted$ = new Subject<null>()
+  readonly collectionWanted$ = this.#wanted$.asObservable()
   readonly #collected$ = new Subject<void>()
   bytes = 0
 
@@ -16,7 +17,7 @@ export class ApplicationMemory implements OtherThread {
   }
 
   collect(): Promise<unknown> {
-    this.collectionWanted$.next(null)
+    this.#wanted$.next(null)
     return firstValueFrom(race(this.#collected$, timer(COLLECTION_MS)))
   }
 }

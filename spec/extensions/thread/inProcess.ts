@@ -63,6 +63,6 @@ export function handleOf(
     errors,
   )
   serve(replica as AnyReplica, callee, { hangTimeout: 10_000, options, serverOf, supervise: noop })
-  const { node } = createHandle(caller, caller.ask<Facts>('start'), options.codec as never)
+  const { node } = createHandle(caller, caller.ask<Facts>('start'), options.codec)
   return { node, errors, toNode, toApplication }
 }

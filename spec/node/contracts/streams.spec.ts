@@ -18,7 +18,6 @@ import {
   takeUntil,
   tap,
   throwError,
-  timer,
   toArray,
   VirtualTimeScheduler,
   type ObservableInput,
@@ -351,7 +350,7 @@ describe('the laws of the streams', () => {
     const abort = new AbortController()
     const read$ = interval(1).pipe(mergeMap(() => node.query('total')))
     const answers$ = read$.pipe(
-      tap(() => timer(0).subscribe(() => abort.abort())),
+      tap(() => queueMicrotask(() => abort.abort())),
       takeUntil(fromEvent(abort.signal, 'abort')),
       toArray(),
     )
