@@ -7,7 +7,7 @@ import {
   type ExceptionFilter,
 } from '@nestjs/common'
 import { BaseExceptionFilter, HttpAdapterHost } from '@nestjs/core'
-import { CommandFailed, InvalidCommand, messageOf, RaftError } from 'rxraft'
+import { CommandFailed, ConfigError, InvalidCommand, messageOf, RaftError } from 'rxraft'
 import { printable } from 'rxraft/internal'
 
 /** The statuses that do not follow from `outcome` and `retryable`. */
@@ -59,7 +59,14 @@ function bodyOf(error: RaftError) {
 export class RaftExceptionFilter implements ExceptionFilter<RaftError> {
   private readonly logger = new Logger('rxraft')
 
-  constructor(@Inject(HttpAdapterHost) private readonly adapterHost: HttpAdapterHost) {}
+  constructor(@Inject(HttpAdapterHost) private readonly adapterHost: HttpAdapterHost) {
+    if (adapterHost === undefined)
+      throw new ConfigError(
+        'the argument of RaftExceptionFilter',
+        adapterHost,
+        'app.get(HttpAdapterHost)',
+      )
+  }
 
   catch(error: RaftError, host: ArgumentsHost): void {
     // In GraphQL and microservices, Nest handles the error if its filter returns nothing.

@@ -114,3 +114,7 @@ describe.each(PLATFORMS)('RaftExceptionFilter with %s', (_, Adapter) => {
     expect((await (await serve([])).book(7)).status).toBe(500)
   })
 })
+
+it('a RaftExceptionFilter that is made by hand asks for its argument', () => {
+  expect(() => new RaftExceptionFilter(undefined as never)).toThrow('app.get(HttpAdapterHost)')
+})
