@@ -20,7 +20,7 @@ import { boundaryOf } from '../lib/boundary/boundary.ts'
 import { guarded, timingOf } from '../lib/boundary/operatorRows.ts'
 import { wholeOf, type AnyPart } from '../lib/boundary/part.ts'
 import { threadOf } from '../lib/boundary/thread.ts'
-import { isRaftError, messageOf } from '../lib/protocol/errors.ts'
+import { ConfigError, isRaftError, messageOf } from '../lib/protocol/errors.ts'
 import type { Millis } from '../lib/protocol/types.ts'
 import type { Call, Checked, HasCalls, ResultFor } from '../lib/types/calls.ts'
 import type { RaftNode } from '../lib/types/node.ts'
@@ -67,6 +67,12 @@ export function proposeWhenDue(
   ...rest: [command: unknown]
 ): InputOperator<DueTime, unknown> {
   const node = wholeOf(target) as Node
+  if ('connection$' in (node as object))
+    throw new ConfigError(
+      'the node of proposeWhenDue',
+      'a client',
+      'a node, because it runs on the leader',
+    )
   const warn = (problem: string): Observable<never> => {
     node.tools.report('due-work-failed', `proposeWhenDue ${problem}`)
     return EMPTY
@@ -108,6 +114,8 @@ function attempts<R>(
   const { scheduler } = timingOf(node, 'propose')
   let last = { time: NaN, pause: 0, endedAt: -Infinity }
   let hasSourceEnded = false
+  let succeeded: DueTime
+  let isOver = false
   const pauseBefore = (time: DueTime): Observable<never> => {
     const left = last.endedAt + (time === last.time ? last.pause : MIN_PAUSE_MS) - scheduler.now()
     return left > 0 ? timer(left, scheduler).pipe(ignoreElements()) : EMPTY
@@ -122,12 +130,15 @@ function attempts<R>(
       // A source that has ended cannot say that its last time is done.
       concat(
         pauseBefore(time),
-        defer(() => (hasSourceEnded && time === last.time ? EMPTY : until(time))),
+        defer(() => (hasSourceEnded && time === succeeded ? EMPTY : until(time))),
       ),
     ),
+    tap({ complete: () => (isOver = true) }),
     take(1),
-    switchMap((time) => attempt$.pipe(tap({ complete: () => onAttempted(time) }))),
-    repeat({ delay: () => (hasSourceEnded ? EMPTY : of(true)) }),
+    switchMap((time) =>
+      attempt$.pipe(tap({ next: () => (succeeded = time), complete: () => onAttempted(time) })),
+    ),
+    repeat({ delay: () => (isOver ? EMPTY : of(true)) }),
   )
 }
 

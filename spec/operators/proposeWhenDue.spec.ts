@@ -68,8 +68,15 @@ describe('proposeWhenDue', () => {
     expect(times).toEqual([0, 10, 20, 30])
   })
 
-  it('repeats a command that fails, and warns', () => {
-    const { times, results, warnings, pass } = start(always(0), -1)
+  it('refuses a client', () => {
+    expect(() => proposeWhenDue({ connection$: NEVER } as never, 1)).toThrow('runs on the leader')
+  })
+
+  it.each([
+    ['goes on', always(0)],
+    ['has ended', of(0)],
+  ])('repeats a command that fails, and warns, if the source %s', (_, time$) => {
+    const { times, results, warnings, pass } = start(time$, -1)
     pass(3500)
     expect([times, results]).toEqual([SLOWER, []])
     expect(warnings()[0]!.message).toContain('overdraft')
