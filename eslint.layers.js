@@ -48,7 +48,7 @@ const CLIENT_VALUES = [
   './lib/protocol/requests/floors.ts',
   ...['./lib/support/attempt.ts', './lib/support/linkDelay.ts', './lib/support/relayed.ts'],
   ...['./lib/support/deadlines.ts', './lib/support/monotonic.ts', './lib/support/onlyReads.ts'],
-  './lib/support/endsEarly.ts',
+  ...['./lib/support/endsEarly.ts', './lib/support/asyncContext.ts'],
   ...['./lib/support/printable.ts', './lib/support/proxies.ts', './lib/support/clientMemory.ts'],
   ...['./lib/support/answerOf.ts', './lib/boundary/boundary.ts', './lib/boundary/operatorRows.ts'],
   ...['./node/machines/asAsked.ts', './node/streams/queryKey.ts'],

@@ -1,8 +1,10 @@
+import { captureContext, type InContext } from '../../../lib/support/asyncContext.ts'
 import { MAX_MISSED_PINGS } from '../../net/keepAlive.ts'
 import { resolveLimits, type ConnectionLimits } from '../../net/limits.ts'
 import type { TcpOptions } from '../../transport/tcp/settings.ts'
 import { checkCluster } from '../protocol/checkCluster.ts'
 import { toHex } from '../protocol/hmacAuth.ts'
+import { LoginPeriods } from './loginPeriods.ts'
 import { checkToken, type TokenSource } from './tokenSource.ts'
 
 /** Who a client is, how it proves that, and its limits. */
@@ -20,6 +22,9 @@ export interface ClientConfig
   readonly mayRest: boolean
   /** The token that it shows when it opens a WebSocket. */
   readonly token?: TokenSource
+  readonly periods: LoginPeriods
+  /** Calls a function in the `AsyncLocalStorage` of `connect()`, because connections serve all callers. */
+  readonly inContext: InContext
 }
 
 export type ClientConfigOptions = Pick<
@@ -67,12 +72,15 @@ function resolveTiming(options: ClientConfigOptions) {
 export function resolveClientConfig(options: ClientConfigOptions): ClientConfig {
   const { cluster, secret, tls, insecureTrustNetwork, token } = options
   checkCluster(cluster)
+  const periods = new LoginPeriods(token)
   return {
     ...resolveTiming(options),
     id: `client-${randomId()}`,
     sessionSecret: crypto.getRandomValues(new Uint8Array(32)),
     cluster,
-    ...(token !== undefined && { token: checkToken(token) }),
+    periods,
+    inContext: captureContext(),
+    ...(token !== undefined && { token: periods.ask ?? checkToken(token) }),
     ...(secret !== undefined && { secret }),
     ...(tls !== undefined && { tls }),
     ...(insecureTrustNetwork !== undefined && { insecureTrustNetwork }),

@@ -1,8 +1,8 @@
 import {
   catchError,
   concatMap,
-  defer,
   merge,
+  Observable,
   repeat,
   retry,
   Subject,
@@ -10,7 +10,6 @@ import {
   tap,
   timer,
   zip,
-  type Observable,
   type Subscription,
 } from 'rxjs'
 import { backoff } from '../../net/backoff.ts'
@@ -39,7 +38,7 @@ export class Dialer {
 
   constructor(
     private readonly endpoint: Endpoint,
-    private readonly config: Pick<ClientConfig, 'backoff' | 'random' | 'scheduler'>,
+    private readonly config: Pick<ClientConfig, 'backoff' | 'random' | 'scheduler' | 'inContext'>,
     private readonly observer: DialObserver,
   ) {}
 
@@ -49,7 +48,9 @@ export class Dialer {
     this.#attempt = 0
     const delay = () => this.#pause()
     const error = (cause: unknown): void => this.observer.lost(asFailure(cause))
-    this.#running = defer(() => this.#dial())
+    this.#running = new Observable<never>((subscriber) =>
+      this.config.inContext((it) => this.#dial().subscribe(it), subscriber),
+    )
       .pipe(tap({ error }), retry({ delay }), repeat({ delay }))
       .subscribe()
   }

@@ -9,6 +9,7 @@ import { InvalidRequest, ResultLost, ServerError } from '../protocol/errors.ts'
 import type { FrameWriter } from '../protocol/frameWriter.ts'
 import type { CallTimeout } from './callTimeouts.ts'
 import type { RequestHandler, SessionHeader } from './connectionTypes.ts'
+import type { LoginPeriod } from './loginPeriods.ts'
 import type { ClientSession } from './session.ts'
 import { isTokenReplaced } from './tokenSource.ts'
 
@@ -69,6 +70,8 @@ const NO_OBSERVERS: readonly never[] = []
 /** A command that is applied once, however often it is sent and however many observers it has. */
 export class PendingProposal<R> implements PendingRequest {
   session: ClientSession | undefined
+  /** When it was first submitted. A retry keeps that login. */
+  period: LoginPeriod | undefined
   ordinal = 0
   phase: RequestPhase = 'idle'
   refusal: RaftError | undefined
@@ -152,7 +155,7 @@ export class PendingProposal<R> implements PendingRequest {
     writer.writeBytes(this.bytes)
   }
 
-  /** The server refuses the command for good, before it has a session. */
+  /** Ends a command that is not in flight, for good. */
   refuse(error: RaftError): void {
     this.#finish(error)
   }

@@ -1,5 +1,10 @@
 import { catchError, defer, map, of, throwError, timeout, type Observable } from 'rxjs'
-import { ConfigError, messageOf, type RaftError } from '../../../lib/protocol/errors.ts'
+import {
+  ConfigError,
+  messageOf,
+  type Outcome,
+  type RaftError,
+} from '../../../lib/protocol/errors.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
 import { refusal } from '../../net/handshake.ts'
 import type { ConnectionLimits } from '../../net/limits.ts'
@@ -53,6 +58,14 @@ export const tokenReplaced = (): RaftError =>
     'the request waits for a connection with a new token',
     'none',
     true,
+  )
+
+export const loginChanged = (outcome: Outcome): RaftError =>
+  new ServerError(
+    'login-changed',
+    'the command was made before reconnect(), and its login has no connection',
+    outcome,
+    false,
   )
 
 export const isTokenReplaced = (error: RaftError | undefined): boolean =>

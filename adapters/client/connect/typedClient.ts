@@ -117,7 +117,7 @@ export interface ConnectedClient {
 export interface ReconnectingClient {
   /**
    * Connects again with the present cookie or token, as after a login or a logout. Streams, open queries and later
-   * calls go on with the new login. Earlier commands finish first on their connection, unless that is lost.
+   * calls go on with the new login. Earlier commands finish first with the former login, or fail.
    */
   reconnect(): void
 }

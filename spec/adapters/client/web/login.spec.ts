@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { firstValueFrom, timer, type Observable } from 'rxjs'
 import { describe, expect, it, vi } from 'vitest'
 import { combine, defineMachine, Overloaded } from 'rxraft'
@@ -64,7 +65,9 @@ async function open(
   )
   const page = site.client({ token: () => login.token, ...options })
   const add = (n: number) =>
-    page.apply({ type: 'add', n }).catch(({ code }: { code: string }) => code)
+    page
+      .apply({ type: 'add', n })
+      .catch(({ code, kind }: { code: string; kind?: string }) => kind ?? code)
   const all = (...calls: Promise<unknown>[]) => site.settle(Promise.all(calls))
   const leader = () => site.running.get(site.leader)!.node
   async function change(): Promise<void> {
@@ -141,7 +144,9 @@ function testPath(path: Path): void {
         events[Math.floor(random() * 25)]?.()
         if (random() < 0.5) await site.pass(random() * 80)
       }
-      const results = (await all(...calls)).filter((it) => it !== 'rejected')
+      const results = (await all(...calls)).filter(
+        (it) => it !== 'rejected' && it !== 'login-changed',
+      )
       const applied = (await log()) as string[]
       expect(applied).toEqual(calls.map((_, n) => `ann${n}`).filter((it) => applied.includes(it)))
       expect(applied).toEqual(expect.arrayContaining(results))
@@ -236,6 +241,101 @@ describe('a refusal stands', () => {
     expect(await all(...calls)).toEqual(['rejected', second])
     await site.pass(500)
     expect([seen, await log()]).toEqual([shown, []])
+  })
+})
+
+describe('a command keeps its login', () => {
+  const changed = { kind: 'login-changed', outcome: 'unknown', retryable: false }
+
+  it.each([
+    ['another token', 'ann.1', 'bob.1', changed],
+    ['a cookie', '', '', changed],
+    ['the same token', 'ann.1', 'ann.1', { result: 'ann1' }],
+  ])(
+    'if its socket closes after reconnect() with %s, also in a retry',
+    async (_, first, next, end) => {
+      let token = first
+      const { page, add, all, cut, log } = await open(undefined, { token: () => token })
+      await all(add(0))
+      const call$ = page.propose({ type: 'add', n: 1 })
+      const attempt = () => firstValueFrom(call$).catch((error: unknown) => error)
+      const call = attempt()
+      token = next
+      page.reconnect()
+      cut()
+      expect(await all(call, call.then(attempt))).toMatchObject([end, end])
+      await all(add(2))
+      expect(await log()).not.toContain('bob1')
+    },
+  )
+
+  it.each([
+    ['bob', 'cat', false, 'login-changed'],
+    ['bob', 'cat', true, 'login-changed'],
+    ['bob', 'ann', false, 'login-changed'],
+    ['bob', 'bob', false, 'bob2'],
+    ['ann', 'ann', false, 'ann2'],
+  ])('between reconnects as %s and %s (late token: %s)', async (second, third, isLate, end) => {
+    let user = 'ann'
+    const token = () => (isLate ? Promise.resolve().then(() => user) : user)
+    const { page, add, all } = await open(undefined, { token })
+    await all(add(0))
+    const calls = [add(1)]
+    for (user of [second, third]) {
+      page.reconnect()
+      calls.push(add(calls.length + 1))
+    }
+    expect(await all(...calls)).toEqual(['ann1', end, `${third}3`])
+  })
+})
+
+it('connections belong to the context of connect()', async () => {
+  const store = new AsyncLocalStorage<string>()
+  const seen = new Set<unknown>()
+  const token = () => void seen.add(store.getStore())
+  const { site, page } = await store.run('start', () => open(undefined, { token }))
+  page.connection$.subscribe(({ state }) => state === 'connecting' && token())
+  await store.run('bob', () => {
+    page.reconnect()
+    return site.pass(500)
+  })
+  expect([...seen]).toEqual(['start'])
+})
+
+describe('a function for the token', () => {
+  it.each([
+    [500, true],
+    [500, false],
+    [5_000, true],
+    [5_000, false],
+  ])(
+    'that hangs hides no refusal, and lets other calls go on (timeout %i, session: %s)',
+    async (timeout, hasSession) => {
+      const token = vi.fn(() => new Promise<string>(() => {})).mockResolvedValueOnce('ann.1')
+      const { site, page, login, add, all } = await open(undefined, { token })
+      if (hasSession) await all(add(0))
+      login.rule = ({ n }) => n !== 1
+      const call = page.apply({ type: 'add', n: 1 }, { timeout }).catch((error: unknown) => error)
+      await site.pass(300)
+      expect(await all(call, add(2), add(1))).toMatchObject([
+        { code: 'rejected', outcome: 'none' },
+        'ann2',
+        'rejected',
+      ])
+    },
+  )
+
+  it.each(['throws once', 'is slow'])('that %s ends no patient live query', async (what) => {
+    const token = vi.fn(() => Promise.resolve('ann.2')).mockResolvedValueOnce('ann.1')
+    const { site, page, login, change } = await open(undefined, { token })
+    const seen = record(page.liveQuery(MINE, { timeout: Infinity }))
+    await site.pass(200)
+    if (what === 'throws once') token.mockRejectedValueOnce(new Error('offline'))
+    else token.mockReturnValueOnce(firstValueFrom(timer(3_000, site.clock)).then(() => 'ann.2'))
+    login.expire()
+    await change()
+    await site.pass(3_000)
+    expect(seen).toEqual(['ann0', 'ann1'])
   })
 })
 
