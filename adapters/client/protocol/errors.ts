@@ -79,7 +79,9 @@ export class ResultLost extends RaftError {
     readonly index: Index,
     readonly reason: string,
   ) {
-    super(`the command was applied at index ${index}, and its result cannot be sent: ${reason}`)
+    super(
+      `the command was applied${index > 0 ? ` at index ${index}` : ''}, and its result cannot be sent: ${reason}`,
+    )
   }
 }
 

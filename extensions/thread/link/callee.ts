@@ -1,17 +1,20 @@
 import { isObservable, Subscription, type Observable } from 'rxjs'
 import { ResultLost } from '../../../adapters/client/protocol/errors.ts'
 import { messageOf } from '../../../lib/protocol/errors.ts'
+import { withItems } from '../../../lib/results/iterators.ts'
 import { callSafely } from '../../../lib/support/report.ts'
 import type { Call } from './caller.ts'
 import { Errors } from './errors.ts'
 import { ITEM, Outbox, readItems, type ItemCode } from './items.ts'
+import { sendable } from './sendable.ts'
 import { weightOf, type CalleeWire } from './wire.ts'
 
 /** With so many bytes that the application has not received, the node waits for it. */
 const MAX_UNRECEIVED = 64 * 2 ** 20
 
-/** A query can fail for its result. A command has taken effect by then, so its result crosses as far as it can. */
+/** Only these calls can fail for a result. A stream of commits goes on. */
 const QUERIES = new Set(['node.query', 'liveQuery'])
+const COMMANDS = new Set(['apply', 'watchApply', 'propose', 'submissions.submit'])
 
 /** The side of the link in the node's thread: calls the members of `root` by their paths. */
 export class Callee {
@@ -103,20 +106,30 @@ export class Callee {
 
   /** Returns false if an error has crossed in place of the value. */
   #send(outbox: Outbox, code: ItemCode, id: number, value: unknown, path: string): boolean {
-    for (let isState = false; ; isState = true) {
-      try {
-        outbox.add(code, id, value, 'result', isState)
-        return true
-      } catch (error) {
-        const isQuery = QUERIES.has(path)
-        if (!isQuery && !isState) continue
-        this.#fail(outbox, id, isQuery ? error : new ResultLost(0, messageOf(error)))
-        return false
-      }
+    try {
+      add(outbox, code, id, value, path)
+      return true
+    } catch (error) {
+      this.#fail(outbox, id, QUERIES.has(path) ? error : new ResultLost(0, messageOf(error)))
+      return false
     }
   }
 
   #fail(outbox: Outbox, id: number, error: unknown): void {
     outbox.add(ITEM.error, id, this.errors.pack(error), 'error')
+  }
+}
+
+/** Looks into a value only after the codec has refused it. */
+function add(outbox: Outbox, code: ItemCode, id: number, value: unknown, path: string): void {
+  try {
+    outbox.add(code, id, value, 'result')
+  } catch {
+    if (QUERIES.has(path)) return outbox.add(code, id, withItems(value), 'result')
+    const fitted = sendable(value, (error) => {
+      if (COMMANDS.has(path)) throw error
+      return new Error(`this value cannot be sent: ${messageOf(error)}`)
+    })
+    outbox.add(code, id, fitted, 'result', true)
   }
 }
