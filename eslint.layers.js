@@ -94,6 +94,8 @@ export const EXCEPTIONS = {
   'adapters/client/serve/sharedSocket.ts': ['setTimeout'],
   // Memory is real, and this timer must not keep the process alive.
   'node/memory/memoryWatch.ts': ['performance', 'setTimeout'],
+  'node/memory/collect.ts': ['setInterval'],
+  'node/machines/restoring/heapWarning.ts': ['performance'],
   // These files look for a real file in real time.
   'adapters/storage/file/log/logWriter.ts': ['performance'],
   'adapters/storage/missingLog.ts': ['performance'],
