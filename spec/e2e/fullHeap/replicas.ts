@@ -43,10 +43,10 @@ export async function replicas(heaps: readonly number[], inThread = false) {
   return { start, startAll, processes }
 }
 
-/** Adds in portions, because a call has a time limit. */
+/** Adds in portions, because a call has a time limit, and writes are slow just before the refusals. */
 export async function fill(replica: Running, kind: Kind) {
   for (let [from, added] = [0, 0]; ;) {
-    const portion = await replica.call('add', kind, from, 20)
+    const portion = await replica.call('add', kind, from, 8)
     ;[from, added] = [portion.next, added + portion.added]
     if (portion.refusal !== undefined) return { ...portion, added, refusal: portion.refusal }
   }
