@@ -7,11 +7,13 @@ import type { Row } from './row.ts'
 
 /** Adds the laws of a stop and of a failure. A client has neither, so a page loads none of this code. */
 export class NodeBoundary extends Boundary {
+  readonly #host: Host
   readonly #endings: NodeEndings
 
   constructor(host: Host) {
     const endings = new NodeEndings(host.scheduler, host.failure, host.hold)
     super(host, endings)
+    this.#host = host
     this.#endings = endings
   }
 
@@ -31,8 +33,8 @@ export class NodeBoundary extends Boundary {
 
   override refusal({ refuses }: Pick<Row, 'refuses'>): Stopped | undefined {
     if (refuses === 'never') return undefined
-    const failure = this.host.failure?.()
-    const isRefused = refuses ? this.host.isRefusing?.() : this.host.isStopped?.()
+    const failure = this.#host.failure?.()
+    const isRefused = refuses ? this.#host.isRefusing?.() : this.#host.isStopped?.()
     return failure !== undefined || isRefused ? new Stopped('none', failure) : undefined
   }
 

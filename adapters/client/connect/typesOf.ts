@@ -23,11 +23,13 @@ export type CallsWithout<C extends Call, Field extends string> = [Field] extends
  * const client = connect({ servers: ['/clients'], cluster: 'shop', machine: typesOf<typeof machine, 'user'>() })
  * ```
  */
-export const typesOf = <M, Field extends string = never>(): Omit<M, '~types'> &
+export function typesOf<M, Field extends string = never>(): Omit<M, '~types'> &
   Typed<
     MachineTypes<
       TypesOf<M>['state'],
       CallsWithout<TypesOf<M>['commands'], Field>,
       CallsWithout<TypesOf<M>['queries'], Field>
     >
-  > => ({}) as never
+  > {
+  return {} as never
+}
