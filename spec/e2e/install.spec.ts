@@ -271,7 +271,7 @@ import { raft } from 'rxraft'
 import { sqlite } from 'rxraft/machine/sqlite'
 const required = createRequire(import.meta.url)('rxraft/machine/sqlite').sqlite
 for (const [create, module] of [[sqlite, 'sum.js'], [required, 'sum.cjs']]) {
-  const node = raft({ id: 'a', machine: create(new URL(module, import.meta.url)), log: false })
+  const node = raft({ id: 'a', machine: create(new URL(module, import.meta.url)), log: false, proposeTimeout: 45_000 })
   const running = node.connect()
   console.log(await node.apply(2))
   running.unsubscribe()

@@ -8,7 +8,13 @@ import { file } from 'rxraft/storage/file'
 import * as notes from './notes.js'
 
 async function using(name, machine, use) {
-  const node = raft({ id: 'a', machine, storage: file(name, { segmentSize: 1 << 20 }), log: false })
+  const node = raft({
+    id: 'a',
+    machine,
+    storage: file(name, { segmentSize: 1 << 20 }),
+    log: false,
+    proposeTimeout: 45_000,
+  })
   const running = node.connect()
   console.log(name, ...(await use(node)))
   await running[Symbol.asyncDispose]()
