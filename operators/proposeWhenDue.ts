@@ -54,7 +54,7 @@ const CLOCK_POLL_MS = 1_000
  * no number, log `due-work-failed`. Completes when the node stops, and errors with the node and with the source.
  */
 export function proposeWhenDue<C extends Call, const G extends C['input']>(
-  node: HasCalls<C, Call> & { readonly connection$?: never },
+  node: HasCalls<C, Call> & Partial<Record<'connection$', never>>,
   command: Checked<G, C['input']>,
 ): InputOperator<DueTime, ResultFor<C, G>>
 /** The same for a plain machine. */

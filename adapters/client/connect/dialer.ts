@@ -48,11 +48,10 @@ export class Dialer {
     this.#attempt = 0
     const delay = () => this.#pause()
     const error = (cause: unknown): void => this.observer.lost(asFailure(cause))
-    this.#running = new Observable<never>((subscriber) =>
+    const attempt$ = new Observable<never>((subscriber) =>
       this.config.inContext((it) => this.#dial().subscribe(it), subscriber),
     )
-      .pipe(tap({ error }), retry({ delay }), repeat({ delay }))
-      .subscribe()
+    this.#running = attempt$.pipe(tap({ error }), retry({ delay }), repeat({ delay })).subscribe()
   }
 
   /** Dials with a new login: at once, unless the logins just before it were of no use. */

@@ -105,10 +105,11 @@ export class Life {
       replayed = early.slice(-1).map((sent) => fold(sent))
       return () => this.caller.cancel(id)
     }).pipe(share())
-    return new Observable<T>((subscriber) => {
+    const replaying$ = new Observable<T>((subscriber) => {
       if (this.hasEnded) return subscriber.complete()
       if (!shared$.subscribe(subscriber).closed) for (const it of replayed) subscriber.next(it)
-    }).pipe(map(ownObject))
+    })
+    return replaying$.pipe(map(ownObject))
   }
 
   #refuse(): void {

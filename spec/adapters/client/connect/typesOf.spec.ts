@@ -32,7 +32,7 @@ it('a client leaves out the fields that the server writes, and keeps all other t
 it('without a field, a client has the types of its machine', () => {
   const withCode = () => connect({ ...OPTIONS, machine })
   const create = () => connect({ ...OPTIONS, machine: typesOf<typeof machine>() })
-  expectTypeOf(create).returns.toEqualTypeOf<ReturnType<typeof withCode>>()
+  expectTypeOf(create).toEqualTypeOf(withCode)
 })
 
 it('a mock of a typed client of 0.7 needs no reconnect', () => {
