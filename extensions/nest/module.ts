@@ -98,10 +98,19 @@ class RaftCoreModule implements NestModule {
   }
 }
 
+/** From 12.8 on, Nest calls the hooks of one object only once. */
+const hooksOf = (lifecycle: Lifecycle): Pick<Lifecycle, keyof Lifecycle> => ({
+  onModuleInit: () => lifecycle.onModuleInit(),
+  onApplicationBootstrap: () => lifecycle.onApplicationBootstrap(),
+  onModuleDestroy: () => lifecycle.onModuleDestroy(),
+  beforeApplicationShutdown: () => lifecycle.beforeApplicationShutdown(),
+  onApplicationShutdown: () => lifecycle.onApplicationShutdown(),
+})
+
 /** Provides the `Lifecycle` once more, at the other end of Nest's order. */
 @Module({
   imports: [RaftCoreModule],
-  providers: [{ provide: 'rxraft:hooks', useFactory: (it: Lifecycle) => it, inject: [Lifecycle] }],
+  providers: [{ provide: 'rxraft:hooks', useFactory: hooksOf, inject: [Lifecycle] }],
 })
 class RaftHooksModule {}
 
