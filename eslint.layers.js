@@ -14,7 +14,7 @@ const ADAPTERS = [...RX, 'node:*', './adapters/*']
 const ADAPTER_VALUES = [
   './lib/protocol/clock/chance.ts',
   './lib/protocol/comparison/hashValue.ts',
-  './lib/protocol/levels.ts',
+  './lib/protocol/additions/levels/levels.ts',
   './lib/support/entryLevel.ts',
   ...[
     './lib/protocol/errors.ts',
@@ -63,7 +63,7 @@ const IN_FEATURES = FEATURES.map((feature) => `./lib/protocol/${feature}/*`)
 const NODE = [
   ['raft.ts', 'main.ts', 'internal.ts', 'byHand.ts'],
   ['backup/', 'comparison/', 'streams/', 'versions/', 'secondCluster.ts'],
-  ['calls/'],
+  ['calls/', 'stop/', 'hotStreams.ts'],
   ['machines/'],
   ['notices/'],
 ]
@@ -157,7 +157,7 @@ const adapters = (paths, values, refuse = FILES) =>
 /** What marble tests leave out stands in one record. */
 const SWITCHES = {
   selector: `MemberExpression[property.name=/^(hasAllBehaviours|isInRealTime|shortcuts)$/]:matches([object.name=/^(config|protocol)$/], [object.property.name=/^(config|protocol)$/])`,
-  message: 'Use a row of lib/protocol/behaviours.ts.',
+  message: 'Use a row of lib/protocol/additions/behaviours.ts.',
 }
 
 function without(paths, names) {

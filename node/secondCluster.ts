@@ -20,7 +20,7 @@ import {
   type SchedulerLike,
 } from 'rxjs'
 import { hasBatch } from '../lib/protocol/log.ts'
-import { isNote, readNote, sendNote } from '../lib/protocol/notes.ts'
+import { isNote, readNote, sendNote } from '../lib/protocol/additions/notes/notes.ts'
 import { SecondCluster, UnknownMembers } from '../lib/protocol/errors.ts'
 import type { Event } from '../lib/protocol/events.ts'
 import { serversOf } from '../lib/protocol/members.ts'

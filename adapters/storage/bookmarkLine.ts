@@ -1,6 +1,6 @@
 import { lastIndexOf } from '../../lib/protocol/batch.ts'
 import { membersIn } from '../../lib/protocol/members.ts'
-import type { Bookmark } from '../../lib/protocol/state/replay.ts'
+import type { Bookmark } from '../../lib/protocol/comparison/state/replay.ts'
 import type { Loaded } from '../../lib/protocol/storage.ts'
 
 export const BOOKMARK_FILE = 'bookmark'

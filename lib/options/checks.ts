@@ -2,7 +2,7 @@
 
 import { HIGHEST_PRIORITY, isPriority, isVoterCount } from '../protocol/members.ts'
 import type { InitialMembers, MembershipChange } from '../protocol/types.ts'
-import { isWitnessMajorityPossible } from '../protocol/witnesses.ts'
+import { isWitnessMajorityPossible } from '../protocol/additions/cluster/witnesses.ts'
 import {
   assertOption,
   grouped,

@@ -1,4 +1,4 @@
-import { ALL_BEHAVIOURS, uses } from '../protocol/behaviours.ts'
+import { ALL_BEHAVIOURS, uses } from '../protocol/additions/behaviours.ts'
 import { initialConfiguration, withPriorities } from '../protocol/members.ts'
 import type { SessionLimits } from '../protocol/requests/sessions.ts'
 import type { MachineTraits, ProtocolConfig } from '../protocol/types.ts'

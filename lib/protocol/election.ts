@@ -1,11 +1,11 @@
-import { awaitsLog } from './identity.ts'
+import { awaitsLog } from './additions/cluster/identity.ts'
 import { hasVote } from './members.ts'
 import { dropSuperseded } from './configurations.ts'
-import { isStateless } from './witnesses.ts'
+import { isStateless } from './additions/cluster/witnesses.ts'
 import type { RequestVote, Vote } from './messages.ts'
 import { isQuorum } from './quorum.ts'
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './roles.ts'
-import { asksBeforeBootstrap } from './seal.ts'
+import { asksBeforeBootstrap } from './additions/levels/seal.ts'
 import {
   isStalled,
   leaderOf,

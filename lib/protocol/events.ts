@@ -1,9 +1,9 @@
-import type { Fingerprint } from './reports.ts'
+import type { Fingerprint } from './additions/notes/reports.ts'
 import type { Batch, EntryKind } from './batch.ts'
-import type { Changes } from './state/changes.ts'
-import type { Outcomes } from './state/outcomes.ts'
-import type { Evidence } from './state/comparison.ts'
-import type { StateHash, Manifest } from './state/manifest.ts'
+import type { Changes } from './comparison/state/changes.ts'
+import type { Outcomes } from './comparison/state/outcomes.ts'
+import type { Evidence } from './comparison/state/comparison.ts'
+import type { StateHash, Manifest } from './comparison/state/manifest.ts'
 import type { Mark } from './entries/marks.ts'
 import type { Envelope } from './messages.ts'
 import type { Stamp } from './entries/stamps.ts'
@@ -28,7 +28,7 @@ import type {
   Term,
 } from './types.ts'
 import type { WantedUpgrade } from './entries/upgrades.ts'
-import type { Check, Doubt } from './state/replay.ts'
+import type { Check, Doubt } from './comparison/state/replay.ts'
 
 /** All events of a server, each with the time at which it came. */
 export type Event =

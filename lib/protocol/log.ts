@@ -1,5 +1,5 @@
 import { lastIndexOf, slice, type Batch } from './batch.ts'
-import { batchIn, bytesBeforeRow, rowOf, toBlocks, type Block } from './blocks.ts'
+import { batchIn, bytesBeforeRow, rowOf, toBlocks, type Block } from './support/blocks.ts'
 import { InvariantError } from './errors.ts'
 import { lastWhere } from './support/lastWhere.ts'
 import type { Index, Position, Term } from './types.ts'

@@ -1,7 +1,7 @@
 import { lastIndexOf, slice, type Batch } from './batch.ts'
 import { InvariantError, StorageError } from './errors.ts'
 import type { LoadedEvent } from './events.ts'
-import { loadIdentity } from './identity.ts'
+import { loadIdentity } from './additions/cluster/identity.ts'
 import { append, emptyLog, filterBatches, hasBatch, termAt, type Log } from './log.ts'
 import { replaceAfter } from './configurations.ts'
 import { initialMembersIn } from './entries/naming.ts'

@@ -1,6 +1,6 @@
 import type { AppliedBatch, AppliedEvent } from './events.ts'
-import { addFingerprints } from './fingerprints.ts'
-import type { Outcomes } from './state/outcomes.ts'
+import { addFingerprints } from './comparison/fingerprints.ts'
+import type { Outcomes } from './comparison/state/outcomes.ts'
 import { patchTurn, update, type Turn } from './turn.ts'
 import type { Index } from './types.ts'
 

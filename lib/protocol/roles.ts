@@ -1,5 +1,5 @@
 import { InvariantError } from './errors.ts'
-import { beginLeading, openingEntry, readNaming } from './identity.ts'
+import { beginLeading, openingEntry, readNaming } from './additions/cluster/identity.ts'
 import { append } from './log.ts'
 import { serversOf } from './members.ts'
 import { ackedCommitOf, initialProgress } from './progress.ts'

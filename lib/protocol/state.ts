@@ -1,5 +1,5 @@
 import type { Resource } from './errors/lackOf.ts'
-import { NO_COMPARISON, UNKNOWN_PEER, type Comparison, type Peer } from './state/comparison.ts'
+import { NO_COMPARISON, UNKNOWN_PEER, type Comparison, type Peer } from './comparison/state/comparison.ts'
 import type { AppliedEvent, Fingerprint, ProposeEvent } from './events.ts'
 import { emptyLog, type Log } from './log.ts'
 import { hasVote, serversOf } from './members.ts'

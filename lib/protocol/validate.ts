@@ -1,4 +1,4 @@
-import { uses } from './behaviours.ts'
+import { uses } from './additions/behaviours.ts'
 import { lastIndexOf } from './batch.ts'
 import type { Append, Forward, Message } from './messages.ts'
 import { leaderOf, type State } from './state.ts'

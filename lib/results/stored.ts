@@ -2,7 +2,7 @@
 import { decode } from '../codec/decode.ts'
 import { encodeState } from '../codec/encodeState.ts'
 import { partsOfTable } from '../codec/tables.ts'
-import { allows } from '../protocol/levels.ts'
+import { allows } from '../protocol/additions/levels/levels.ts'
 import type { MarkedTable } from '../protocol/support/tableMark.ts'
 import { tableOfParts } from '../table/table.ts'
 import { Bases } from './bases.ts'

@@ -1,6 +1,6 @@
 // Helpers such as `setSchedule` run inside the application's `apply`, and must replay an old entry as its release did.
 // The level is not in the context, because applications copy that, and compare it in their tests.
-import { LATEST_LEVEL } from '../protocol/levels.ts'
+import { LATEST_LEVEL } from '../protocol/additions/levels/levels.ts'
 
 let current: number | undefined
 

@@ -1,5 +1,5 @@
 import { ConfigError, messageOf } from '../../lib/protocol/errors.ts'
-import { LATEST_LEVEL } from '../../lib/protocol/levels.ts'
+import { LATEST_LEVEL } from '../../lib/protocol/additions/levels/levels.ts'
 import { readU32, writeU32 } from '../../lib/protocol/support/integers.ts'
 import { msgpack, structuredCodec } from '../../lib/codec.ts'
 import type { Parcel } from '../machines/common/outbox.ts'

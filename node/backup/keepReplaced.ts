@@ -1,5 +1,5 @@
 import { catchError, defer, finalize, map, of, throwError, type Observable } from 'rxjs'
-import { uses } from '../../lib/protocol/behaviours.ts'
+import { uses } from '../../lib/protocol/additions/behaviours.ts'
 import { messageOf, Stopped, StorageError } from '../../lib/protocol/errors.ts'
 import type { Bookmarked } from '../../lib/types/adapterTypes.ts'
 import { createBackup, type BackupContext } from './createBackup.ts'

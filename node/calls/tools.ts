@@ -1,5 +1,5 @@
 import { take, takeUntil, type Observable } from 'rxjs'
-import { isNote, readNote } from '../../lib/protocol/notes.ts'
+import { isNote, readNote } from '../../lib/protocol/additions/notes/notes.ts'
 import type { Step } from '../../lib/protocol/turn.ts'
 import { withinHeap } from '../../lib/codec/heap.ts'
 import { memoryOf } from '../../lib/codec/memory.ts'
@@ -7,7 +7,7 @@ import type { Described, Storage, Transport } from '../../lib/types/adapterTypes
 import type { Core } from './core.ts'
 import { emitEach } from '../../lib/support/emitEach.ts'
 import type { ClientCounts, Datagram, NodeTools } from '../../lib/types/toolTypes.ts'
-import type { Work } from './work.ts'
+import type { Work } from '../stop/work.ts'
 
 /** Creates `node.tools`. */
 export const createTools = (

@@ -7,7 +7,7 @@ import { isCaughtUp } from '../../lib/protocol/reads.ts'
 import type { State } from '../../lib/protocol/state.ts'
 import type { Step } from '../../lib/protocol/turn.ts'
 import type { Millis } from '../../lib/protocol/types.ts'
-import { isStateless } from '../../lib/protocol/witnesses.ts'
+import { isStateless } from '../../lib/protocol/additions/cluster/witnesses.ts'
 import type { EngineSettings } from '../../lib/options/settings.ts'
 import type { DurableMachine } from '../../lib/types/durableMachine.ts'
 

@@ -3,7 +3,7 @@ import { pairwise, repeat, switchMap, take, tap, type Observable, type Scheduler
 import { otherFullMembers } from '../../lib/protocol/comparison/lostState.ts'
 import { fullVoters } from '../../lib/protocol/members.ts'
 import { ConfigError, NoState, Overloaded, Timeout } from '../../lib/protocol/errors.ts'
-import { isStateless } from '../../lib/protocol/witnesses.ts'
+import { isStateless } from '../../lib/protocol/additions/cluster/witnesses.ts'
 import { leaderOf, peerOf, type State } from '../../lib/protocol/state.ts'
 import type { Index, Millis, NodeId } from '../../lib/protocol/types.ts'
 import type { RaftNode } from '../../lib/types/node.ts'

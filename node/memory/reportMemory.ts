@@ -14,7 +14,7 @@ import {
   type SchedulerLike,
 } from 'rxjs'
 import type { Event } from '../../lib/protocol/events.ts'
-import { ROOM_LIFETIME } from '../../lib/protocol/room.ts'
+import { ROOM_LIFETIME } from '../../lib/protocol/additions/health/room.ts'
 import type { Room } from '../../lib/protocol/types.ts'
 import type { OwnLimit } from '../../lib/support/growth.ts'
 import type { Notices } from '../notices/notices.ts'

@@ -9,7 +9,7 @@ import {
   type SchedulerLike,
 } from 'rxjs'
 import { divergedError } from '../../lib/protocol/comparison/judge.ts'
-import { conflictWith, NO_COMPARISON } from '../../lib/protocol/state/comparison.ts'
+import { conflictWith, NO_COMPARISON } from '../../lib/protocol/comparison/state/comparison.ts'
 import { DatabaseBehind } from '../../lib/protocol/errors.ts'
 import type { Event } from '../../lib/protocol/events.ts'
 import type { State } from '../../lib/protocol/state.ts'

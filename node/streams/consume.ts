@@ -9,7 +9,7 @@ import {
   tap,
   type Observable,
 } from 'rxjs'
-import { uses } from '../../lib/protocol/behaviours.ts'
+import { uses } from '../../lib/protocol/additions/behaviours.ts'
 import { ConfigError } from '../../lib/protocol/errors.ts'
 import type { State } from '../../lib/protocol/state.ts'
 import type { Term } from '../../lib/protocol/types.ts'

@@ -1,6 +1,6 @@
 import { concatMap, map, raceWith, type Observable } from 'rxjs'
 import { ConfigError, NoState, Timeout } from '../../lib/protocol/errors.ts'
-import { isStateless } from '../../lib/protocol/witnesses.ts'
+import { isStateless } from '../../lib/protocol/additions/cluster/witnesses.ts'
 import { leaderOf } from '../../lib/protocol/state.ts'
 import type { Mark } from '../../lib/protocol/entries/marks.ts'
 import type { Index } from '../../lib/protocol/types.ts'

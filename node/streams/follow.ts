@@ -15,8 +15,8 @@ import {
   type Observable,
 } from 'rxjs'
 import type { Index } from '../../lib/protocol/types.ts'
-import type { RunningHandler } from '../calls/runningHandler.ts'
-import { POLL_MS } from '../calls/work.ts'
+import type { RunningHandler } from '../stop/runningHandler.ts'
+import { POLL_MS } from '../stop/work.ts'
 import { checkFollow } from './checks.ts'
 import { createFeed, isReader, isRemote } from './feed.ts'
 import { readView } from './readView.ts'

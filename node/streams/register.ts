@@ -14,7 +14,7 @@ import {
   type Observable,
 } from 'rxjs'
 import { leaderOf } from '../../lib/protocol/state.ts'
-import { isStateless } from '../../lib/protocol/witnesses.ts'
+import { isStateless } from '../../lib/protocol/additions/cluster/witnesses.ts'
 import type { Source } from './source.ts'
 
 const REPEAT_MS = 250

@@ -12,7 +12,7 @@ import {
   take,
   takeWhile,
 } from 'rxjs'
-import { uses } from '../../lib/protocol/behaviours.ts'
+import { uses } from '../../lib/protocol/additions/behaviours.ts'
 import { termAt } from '../../lib/protocol/log.ts'
 import { leaderOf, type State } from '../../lib/protocol/state.ts'
 import type { Index, Term } from '../../lib/protocol/types.ts'

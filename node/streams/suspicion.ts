@@ -1,4 +1,4 @@
-import { uses } from '../../lib/protocol/behaviours.ts'
+import { uses } from '../../lib/protocol/additions/behaviours.ts'
 import type { Index, Term } from '../../lib/protocol/types.ts'
 import { OpenTerms } from './openTerms.ts'
 import type { Source } from './source.ts'

@@ -1,7 +1,7 @@
 import { defer, filter, first, ignoreElements, map, merge, tap } from 'rxjs'
 import type { Observable, SchedulerLike } from 'rxjs'
 import { NotLeader, Timeout, UpgradeRefused } from '../../lib/protocol/errors.ts'
-import { allows } from '../../lib/protocol/levels.ts'
+import { allows } from '../../lib/protocol/additions/levels/levels.ts'
 import { leaderOf, peerOf } from '../../lib/protocol/state.ts'
 import type { Step } from '../../lib/protocol/turn.ts'
 import type { Index, Millis } from '../../lib/protocol/types.ts'

@@ -1,5 +1,5 @@
 import { defer, first, map, merge, type Observable, type SchedulerLike } from 'rxjs'
-import { LATEST_LEVEL } from '../../lib/protocol/levels.ts'
+import { LATEST_LEVEL } from '../../lib/protocol/additions/levels/levels.ts'
 import { fullMembers } from '../../lib/protocol/members.ts'
 import { peerOf, type State } from '../../lib/protocol/state.ts'
 import type { Millis } from '../../lib/protocol/types.ts'

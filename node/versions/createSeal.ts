@@ -11,7 +11,7 @@ import {
 import { ConfigError } from '../../lib/protocol/errors.ts'
 import type { Event } from '../../lib/protocol/events.ts'
 import type { Step } from '../../lib/protocol/turn.ts'
-import { isLevel, LATEST_LEVEL } from '../../lib/protocol/levels.ts'
+import { isLevel, LATEST_LEVEL } from '../../lib/protocol/additions/levels/levels.ts'
 import { askUntil, type CallContext } from '../comparison/calls.ts'
 
 /** Old and new servers may run side by side for days. */

@@ -16,7 +16,7 @@ import {
   Timeout,
   UpgradeRefused,
 } from '../../lib/protocol/errors.ts'
-import { isStateless } from '../../lib/protocol/witnesses.ts'
+import { isStateless } from '../../lib/protocol/additions/cluster/witnesses.ts'
 import { leaderOf } from '../../lib/protocol/state.ts'
 import type { Millis } from '../../lib/protocol/types.ts'
 import {
@@ -24,7 +24,7 @@ import {
   encodeUpgrade,
   type WantedUpgrade,
 } from '../../lib/protocol/entries/upgrades.ts'
-import { allows } from '../../lib/protocol/levels.ts'
+import { allows } from '../../lib/protocol/additions/levels/levels.ts'
 import type { CallContext } from '../comparison/calls.ts'
 import { askLeader } from './askLeader.ts'
 import { awaitMark } from './markPartVersions.ts'

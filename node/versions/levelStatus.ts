@@ -11,15 +11,15 @@ import {
   type OperatorFunction,
   type SchedulerLike,
 } from 'rxjs'
-import { uses } from '../../lib/protocol/behaviours.ts'
-import { correctionsAbove, keptOutBy, type Use } from '../../lib/protocol/corrections.ts'
+import { uses } from '../../lib/protocol/additions/behaviours.ts'
+import { correctionsAbove, keptOutBy, type Use } from '../../lib/protocol/additions/levels/corrections.ts'
 import type { Event } from '../../lib/protocol/events.ts'
-import { LATEST_LEVEL } from '../../lib/protocol/levels.ts'
+import { LATEST_LEVEL } from '../../lib/protocol/additions/levels/levels.ts'
 import { fullMembers } from '../../lib/protocol/members.ts'
 import { isCaughtUp } from '../../lib/protocol/reads.ts'
 import { peerOf, type State } from '../../lib/protocol/state.ts'
 import type { Step } from '../../lib/protocol/turn.ts'
-import { isStateless } from '../../lib/protocol/witnesses.ts'
+import { isStateless } from '../../lib/protocol/additions/cluster/witnesses.ts'
 import type { DueSeal, Status } from '../../lib/types/node.ts'
 import type { Core } from '../calls/core.ts'
 

@@ -1,9 +1,9 @@
 import { map, throwError, type Observable, type SchedulerLike } from 'rxjs'
-import { uses } from '../../lib/protocol/behaviours.ts'
+import { uses } from '../../lib/protocol/additions/behaviours.ts'
 import { ConfigError, UpgradeBlocked } from '../../lib/protocol/errors.ts'
 import { hasVote } from '../../lib/protocol/members.ts'
 import type { Millis } from '../../lib/protocol/types.ts'
-import { knownVersions } from '../calls/views.ts'
+import { knownVersions } from '../hotStreams.ts'
 import type { CallContext } from '../comparison/calls.ts'
 import { askMembers } from './askMembers.ts'
 

@@ -25,7 +25,7 @@ import type { Step } from '../../lib/protocol/turn.ts'
 import type { Millis, NodeId } from '../../lib/protocol/types.ts'
 import { firstChanged } from '../../lib/protocol/entries/upgrades.ts'
 import { upgradeFailureIn } from '../machines/common/deduplication.ts'
-import { knownVersions } from '../calls/views.ts'
+import { knownVersions } from '../hotStreams.ts'
 import { deadline, polling, type CallContext } from '../comparison/calls.ts'
 
 /** The pause between two attempts of `autoUpgrade`. A trial can be costly, so a failed one has a longer pause. */

@@ -1,7 +1,7 @@
 import { Observable, type Subscriber } from 'rxjs'
 import type { Event } from '../../lib/protocol/events.ts'
-import { isNote } from '../../lib/protocol/notes.ts'
-import { isRoutine } from '../../lib/protocol/routine.ts'
+import { isNote } from '../../lib/protocol/additions/notes/notes.ts'
+import { isRoutine } from '../../lib/protocol/additions/shortcuts/routine.ts'
 import type { State } from '../../lib/protocol/state.ts'
 import type { Step } from '../../lib/protocol/turn.ts'
 

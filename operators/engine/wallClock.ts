@@ -1,4 +1,4 @@
-import { awaitsLastTime, timeAfter } from '../../lib/protocol/stamping.ts'
+import { awaitsLastTime, timeAfter } from '../../lib/protocol/additions/levels/stamping.ts'
 import type { Event } from '../../lib/protocol/events.ts'
 import type { State } from '../../lib/protocol/state.ts'
 import type { Millis } from '../../lib/protocol/types.ts'

@@ -1,5 +1,5 @@
 import type { RaftNode } from 'rxraft'
-import { LATEST_LEVEL } from '../../lib/protocol/levels.ts'
+import { LATEST_LEVEL } from '../../lib/protocol/additions/levels/levels.ts'
 
 /** The level that a server has applied. `seal` emits at once for each level up to it, and then asks for nothing. */
 export function levelOf(node: Pick<RaftNode<never, unknown>, 'seal'>): number {

@@ -11,7 +11,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'copy-serves-unchecked',
     defect: 'A server answers reads from a copy before the comparison.',
-    file: 'lib/protocol/state/audit.ts',
+    file: 'lib/protocol/comparison/state/audit.ts',
     find: 'saved.isNew === true || saved.damage',
     replace: 'saved.damage',
   },

@@ -7,7 +7,7 @@ export const forwarding: readonly Mutant[] = [
     name: 'forwarded-twice',
     known: ['F1', 'F42'],
     defect: 'A leader appends a batch again that a follower forwards a second time.',
-    file: 'lib/protocol/forwarded.ts',
+    file: 'lib/protocol/additions/forwarding/forwarded.ts',
     find: 'if (sequence < channel.next) return replyAgain(turn, channel, sequence)',
     replace:
       'if (sequence < channel.next && message.count < 0) return replyAgain(turn, channel, sequence)',

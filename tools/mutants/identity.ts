@@ -1,7 +1,7 @@
 import type { Mutant } from './mutant.ts'
 import { calm, foundings, intruders, waverers } from './settings.ts'
 
-const file = 'lib/protocol/identity.ts'
+const file = 'lib/protocol/additions/cluster/identity.ts'
 
 /** Defects in what tells a cluster from others: the rules at the head of the file. */
 export const identity: readonly Mutant[] = [

@@ -206,7 +206,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-11-handler-keeps-vote',
     defect: 'A handler that hangs keeps the vote until the deadline.',
-    file: 'node/calls/work.ts',
+    file: 'node/stop/work.ts',
     find: 'now() + timeout / 2',
     replace: 'now() + timeout',
     setting: { replicas: 'handler that hangs' },

@@ -1,7 +1,7 @@
 import type { Mutant, Setting } from './mutant.ts'
 import { twoLeaders } from './settings.ts'
 
-const file = 'lib/protocol/earlyCommits.ts'
+const file = 'lib/protocol/additions/shortcuts/earlyCommits.ts'
 
 /** Few callers, so that followers are often idle. */
 const quiet: Setting = {

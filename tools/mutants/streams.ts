@@ -28,7 +28,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replay-unmarked',
     defect: 'A start shows old commits as new ones.',
-    file: 'node/calls/views.ts',
+    file: 'node/hotStreams.ts',
     find: 'index <= lastReplayed',
     replace: 'false',
   },

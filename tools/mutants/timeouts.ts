@@ -1,6 +1,6 @@
 import type { Mutant, Setting } from './mutant.ts'
 
-const file = 'lib/protocol/grace.ts'
+const file = 'lib/protocol/additions/timeouts/grace.ts'
 
 /** The timing of production, with leaders that crash, and others that are cut off for longer than the grace. */
 const silentLeaders: Setting = {

@@ -1,6 +1,6 @@
 import { randomAt } from '../../../lib/protocol/clock/chance.ts'
 import { StorageError } from '../../../lib/protocol/errors.ts'
-import { allows } from '../../../lib/protocol/levels.ts'
+import { allows } from '../../../lib/protocol/additions/levels/levels.ts'
 import { withEntryLevel } from '../../../lib/support/entryLevel.ts'
 import type {
   DurableContext,

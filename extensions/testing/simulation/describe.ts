@@ -1,4 +1,4 @@
-import { isNote, readNote } from '../../../lib/protocol/notes.ts'
+import { isNote, readNote } from '../../../lib/protocol/additions/notes/notes.ts'
 import type { Append, Envelope, Message } from '../../../lib/protocol/messages.ts'
 import type { SnapshotChunk } from '../../../lib/protocol/turn.ts'
 import type { Bound, Request, Response } from '../checkers/observation.ts'

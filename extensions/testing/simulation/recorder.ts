@@ -1,4 +1,4 @@
-import { conflictWith } from '../../../lib/protocol/state/comparison.ts'
+import { conflictWith } from '../../../lib/protocol/comparison/state/comparison.ts'
 import type { Envelope } from '../../../lib/protocol/messages.ts'
 import type { Step } from '../../../lib/protocol/turn.ts'
 import type { Millis, NodeId } from '../../../lib/protocol/types.ts'

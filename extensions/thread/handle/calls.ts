@@ -12,7 +12,7 @@ import type {
   StopOptions,
 } from '../../../lib/types/node.ts'
 import { validateRequestId } from '../../../node/calls/proposals/createPropose.ts'
-import { checkStopTimeout } from '../../../node/calls/work.ts'
+import { checkStopTimeout } from '../../../node/stop/work.ts'
 import { LEAVE_TIMEOUT_MS, ON_PAUSE, type OnPause } from '../../replica/leaveInSteps.ts'
 import { ITEM } from '../link/items.ts'
 import type { Recode } from '../link/shapes.ts'

@@ -14,7 +14,7 @@ import {
 } from 'rxjs'
 import { captureContext } from '../../../lib/support/asyncContext.ts'
 import { monotonicScheduler as scheduler } from '../../../lib/support/monotonic.ts'
-import { RunningHandler } from '../../../node/calls/runningHandler.ts'
+import { RunningHandler } from '../../../node/stop/runningHandler.ts'
 import { sequence, settled, type Sequence } from '../../../node/streams/sequence.ts'
 import { MAX_BUSY_MS } from '../../../node/streams/source.ts'
 import type { Paced, Settlement, Turn } from '../link/shapes.ts'

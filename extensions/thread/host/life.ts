@@ -1,7 +1,7 @@
 import { defer, NEVER, noop, Observable, Subject, take } from 'rxjs'
 import type { Boundary } from '../../../lib/boundary/boundary.ts'
 import type { Millis } from '../../../lib/protocol/types.ts'
-import type { TaskKind } from '../../../node/calls/work.ts'
+import type { TaskKind } from '../../../node/stop/work.ts'
 import type { Callee } from '../link/callee.ts'
 import type { AnyReplica } from './calls.ts'
 import type { Turns } from './turns.ts'

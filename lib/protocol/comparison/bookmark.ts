@@ -1,7 +1,7 @@
 import type { LoadedEvent } from '../events.ts'
-import type { Report } from '../reports.ts'
+import type { Report } from '../additions/notes/reports.ts'
 import type { State } from '../state.ts'
-import type { Bookmark, Doubt, Past, Range } from '../state/replay.ts'
+import type { Bookmark, Doubt, Past, Range } from './state/replay.ts'
 import { update, type Turn } from '../turn.ts'
 import type { Index } from '../types.ts'
 

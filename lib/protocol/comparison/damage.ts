@@ -1,5 +1,5 @@
 import { peerOf } from '../state.ts'
-import type { Audit, Damage, SavedAudit } from '../state/audit.ts'
+import type { Audit, Damage, SavedAudit } from './state/audit.ts'
 import { update, type Turn } from '../turn.ts'
 import { endRepair, loseState, otherFullMembers } from './lostState.ts'
 import { ANSWER_MS } from './poll.ts'

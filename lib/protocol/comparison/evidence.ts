@@ -1,14 +1,14 @@
 import type { LoadedEvent } from '../events.ts'
 import { patchTurn, update, updatePeer, type Turn } from '../turn.ts'
 import type { NodeId } from '../types.ts'
-import type { SavedAudit } from '../state/audit.ts'
+import type { SavedAudit } from './state/audit.ts'
 import {
   MEASURES,
   type Comparison,
   type Evidence,
   type Findings,
   type Finding,
-} from '../state/comparison.ts'
+} from './state/comparison.ts'
 
 /** What a server has found out about its own state goes to its disk, so that a restart forgets nothing of it. */
 

@@ -1,8 +1,8 @@
 import type { Index, Millis } from '../types.ts'
 import { firstChanged } from '../entries/upgrades.ts'
-import type { Changes } from '../state/changes.ts'
-import { firstMismatch, outcomesAfter, type Outcomes } from '../state/outcomes.ts'
-import type { Conflict, Finding } from '../state/comparison.ts'
+import type { Changes } from './state/changes.ts'
+import { firstMismatch, outcomesAfter, type Outcomes } from './state/outcomes.ts'
+import type { Conflict, Finding } from './state/comparison.ts'
 
 /** Compares the outcomes of two servers that have both applied entry `last`. */
 export function compareOutcomes(

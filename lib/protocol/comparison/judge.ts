@@ -3,7 +3,7 @@ import { fullVoters } from '../members.ts'
 import { leaderOf, peerOf, type State } from '../state.ts'
 import { update, type Turn } from '../turn.ts'
 import type { Index, Millis, NodeId } from '../types.ts'
-import { ASK_MS, MEASURES, type Difference, type Findings } from '../state/comparison.ts'
+import { ASK_MS, MEASURES, type Difference, type Findings } from './state/comparison.ts'
 
 /** The error for callers of a server that differs; otherwise `undefined`. */
 export function divergedError(state: State, outcome: Outcome = 'none'): Diverged | undefined {

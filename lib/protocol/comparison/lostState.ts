@@ -1,13 +1,13 @@
 import type { StateLostEvent } from '../events.ts'
-import { isStateless } from '../witnesses.ts'
+import { isStateless } from '../additions/cluster/witnesses.ts'
 import { isDiskBusy } from '../snapshots/take.ts'
 import { leaderOf, peerOf, type State } from '../state.ts'
 import { transferToAny } from '../leadership/transfer.ts'
 import { update, updatePeer, type Turn } from '../turn.ts'
 import type { NodeId } from '../types.ts'
 import { fullMembers } from '../members.ts'
-import { sendNote } from '../notes.ts'
-import { ASK_MS, type Repair } from '../state/comparison.ts'
+import { sendNote } from '../additions/notes/notes.ts'
+import { ASK_MS, type Repair } from './state/comparison.ts'
 import { beginPoll, isDue, waited } from './poll.ts'
 
 /**

@@ -1,9 +1,9 @@
-import { LATEST_LEVEL } from '../levels.ts'
+import { LATEST_LEVEL } from '../additions/levels/levels.ts'
 import { fullMembers } from '../members.ts'
-import { sendNote } from '../notes.ts'
+import { sendNote } from '../additions/notes/notes.ts'
 import { leaderOf, peerOf, type State } from '../state.ts'
-import type { Comparison, Poll } from '../state/comparison.ts'
-import type { Check } from '../state/replay.ts'
+import type { Comparison, Poll } from './state/comparison.ts'
+import type { Check } from './state/replay.ts'
 import { update, type Turn } from '../turn.ts'
 import type { Millis, NodeId } from '../types.ts'
 

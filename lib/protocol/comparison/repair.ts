@@ -4,12 +4,12 @@ import { peerOf, type SnapshotReceipt, type State } from '../state.ts'
 import type { ChunkRead } from '../storage.ts'
 import { requestDisk, update, type Turn } from '../turn.ts'
 import type { Index, NodeId } from '../types.ts'
-import { requestControl } from '../controls.ts'
+import { requestControl } from '../additions/notes/controls.ts'
 import { NO_HASH } from '../entries/barriers.ts'
 import { endRepair, setRepair } from './lostState.ts'
 import { isDue, setPoll } from './poll.ts'
-import { sendNote, type Chunk, type ChunkRequest } from '../notes.ts'
-import { ASK_MS, type Repair } from '../state/comparison.ts'
+import { sendNote, type Chunk, type ChunkRequest } from '../additions/notes/notes.ts'
+import { ASK_MS, type Repair } from './state/comparison.ts'
 
 /**
  * A server takes the state of another one. It applies nothing meanwhile, and fetches a snapshot that is later than its

@@ -1,4 +1,4 @@
-import type { StateHash } from '../state/manifest.ts'
+import type { StateHash } from './state/manifest.ts'
 import type { NodeId } from '../types.ts'
 
 /** Judges the database of one server by the hashes of all. */

@@ -1,7 +1,7 @@
-import { allows } from '../levels.ts'
+import { allows } from '../additions/levels/levels.ts'
 import { isCaughtUp } from '../reads.ts'
 import { lacksSpace, leaderOf, peerOf, type State } from '../state.ts'
-import { conflictWith, type Difference, type Findings } from '../state/comparison.ts'
+import { conflictWith, type Difference, type Findings } from './state/comparison.ts'
 import {
   findMismatch,
   findOtherInitial,
@@ -9,8 +9,8 @@ import {
   pathOf,
   type Manifest,
   type Mismatch,
-} from '../state/manifest.ts'
-import type { StartCheck } from '../state/replay.ts'
+} from './state/manifest.ts'
+import type { StartCheck } from './state/replay.ts'
 import { findLack } from '../support/findLack.ts'
 import type { Turn } from '../turn.ts'
 import type { Index, NodeId } from '../types.ts'

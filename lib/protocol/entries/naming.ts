@@ -1,7 +1,7 @@
 import { noop, pack, type Batch } from '../batch.ts'
 import { decodeMembers, encodeMembers } from '../members.ts'
 import { textIn } from './control.ts'
-import { sealOfVersion, versionOfSeal } from '../levels.ts'
+import { sealOfVersion, versionOfSeal } from '../additions/levels/levels.ts'
 import type { Stamp } from './stamps.ts'
 import type { Members, Position } from '../types.ts'
 

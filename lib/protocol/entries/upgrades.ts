@@ -1,7 +1,7 @@
 import type { Batch } from '../batch.ts'
 import { namingIn } from './naming.ts'
 import { textIn } from './control.ts'
-import { sealOfVersion, versionOfSeal } from '../levels.ts'
+import { sealOfVersion, versionOfSeal } from '../additions/levels/levels.ts'
 import type { Index } from '../types.ts'
 
 /**

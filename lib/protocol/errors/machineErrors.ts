@@ -1,5 +1,5 @@
-import { isVersionOfSeal } from '../levels.ts'
-import type { Difference } from '../state/comparison.ts'
+import { isVersionOfSeal } from '../additions/levels/levels.ts'
+import type { Difference } from '../comparison/state/comparison.ts'
 import { messageOf } from '../support/messageOf.ts'
 import { isFull } from './lackOf.ts'
 import { RaftError, type Outcome } from './raftError.ts'

@@ -1,6 +1,6 @@
 import { pack } from '../batch.ts'
 import type { ChangeRefusedReason } from '../errors.ts'
-import { isNaming } from '../identity.ts'
+import { isNaming } from '../additions/cluster/identity.ts'
 import { append } from '../log.ts'
 import {
   encodeMembers,
@@ -25,7 +25,7 @@ import { stepDown } from '../leadership/transfer.ts'
 import { answer, update, write, type Turn } from '../turn.ts'
 import type { Members, MembershipChange, NodeId } from '../types.ts'
 import { dropSuperseded } from '../configurations.ts'
-import { witnessViolation } from '../witnesses.ts'
+import { witnessViolation } from '../additions/cluster/witnesses.ts'
 
 /**
  * Membership changes (§6):

@@ -12,7 +12,7 @@ import {
 } from '../../../lib/protocol/errors.ts'
 import { Fifo } from '../../../lib/protocol/support/fifo.ts'
 import { acceptsProposals } from '../../../lib/protocol/leader.ts'
-import { isStateless } from '../../../lib/protocol/witnesses.ts'
+import { isStateless } from '../../../lib/protocol/additions/cluster/witnesses.ts'
 import {
   encodeOwner,
   SERVER_OWNER,

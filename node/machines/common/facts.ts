@@ -1,7 +1,7 @@
 import { lastIndexOf } from '../../../lib/protocol/batch.ts'
 import type { Stamp } from '../../../lib/protocol/entries/stamps.ts'
-import { NO_CHANGES, type Changes } from '../../../lib/protocol/state/changes.ts'
-import { addFailures, NO_OUTCOMES, type Outcomes } from '../../../lib/protocol/state/outcomes.ts'
+import { NO_CHANGES, type Changes } from '../../../lib/protocol/comparison/state/changes.ts'
+import { addFailures, NO_OUTCOMES, type Outcomes } from '../../../lib/protocol/comparison/state/outcomes.ts'
 import type { AppliedBatch, Fingerprint } from '../../../lib/protocol/events.ts'
 import type { Index } from '../../../lib/protocol/types.ts'
 import { sealIn, versionIn } from '../../../lib/protocol/entries/upgrades.ts'
@@ -28,7 +28,7 @@ export interface Facts {
   version: number
   /** What the parts had at the latest version with a mark. */
   partVersions: StoredVersions | undefined
-  /** The level in force (`lib/protocol/levels.ts`). */
+  /** The level in force (`lib/protocol/additions/levels/levels.ts`). */
   seal: number
   /** No later entry has changed the version or the level. */
   switchedAt: Index

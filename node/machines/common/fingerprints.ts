@@ -1,5 +1,5 @@
 import type { Fingerprint } from '../../../lib/protocol/events.ts'
-import { isFingerprint } from '../../../lib/protocol/fingerprints.ts'
+import { isFingerprint } from '../../../lib/protocol/comparison/fingerprints.ts'
 import type { Index } from '../../../lib/protocol/types.ts'
 
 /** All servers take fingerprints at the same entries, wherever their logs begin. */

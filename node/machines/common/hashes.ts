@@ -2,8 +2,8 @@ import { catchError, map, Observable, of, type SchedulerLike } from 'rxjs'
 import type { Batch } from '../../../lib/protocol/batch.ts'
 import { ticketIn } from '../../../lib/protocol/entries/barriers.ts'
 import { hashInSteps } from '../../../lib/protocol/comparison/hashValue.ts'
-import { UNHASHED } from '../../../lib/protocol/state/comparison.ts'
-import type { StateHash } from '../../../lib/protocol/state/manifest.ts'
+import { UNHASHED } from '../../../lib/protocol/comparison/state/comparison.ts'
+import type { StateHash } from '../../../lib/protocol/comparison/state/manifest.ts'
 import type { SnapshotPieces } from '../reducer/chunks.ts'
 
 /** Hashing pauses after this time, so that heartbeats and messages get their turn. */

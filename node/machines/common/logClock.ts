@@ -1,7 +1,7 @@
 import type { Batch } from '../../../lib/protocol/batch.ts'
 import { stampIn, type Stamp } from '../../../lib/protocol/entries/stamps.ts'
 import { namingIn } from '../../../lib/protocol/entries/naming.ts'
-import { allows } from '../../../lib/protocol/levels.ts'
+import { allows } from '../../../lib/protocol/additions/levels/levels.ts'
 import type { Term } from '../../../lib/protocol/types.ts'
 
 /** The latest stamp, and the term in which it counts. */

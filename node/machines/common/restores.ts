@@ -1,5 +1,5 @@
 import { concatAll, concatMap, filter, map, pipe, type OperatorFunction } from 'rxjs'
-import { isCovering } from '../../../lib/protocol/routine.ts'
+import { isCovering } from '../../../lib/protocol/additions/shortcuts/routine.ts'
 import type { Step } from '../../../lib/protocol/turn.ts'
 import type { Index } from '../../../lib/protocol/types.ts'
 

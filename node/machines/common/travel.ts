@@ -1,4 +1,4 @@
-import { allows } from '../../../lib/protocol/levels.ts'
+import { allows } from '../../../lib/protocol/additions/levels/levels.ts'
 import type { Index, SnapshotOrigin } from '../../../lib/protocol/types.ts'
 import type { Facts } from './facts.ts'
 import type { Parcel } from './outbox.ts'

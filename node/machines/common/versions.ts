@@ -1,7 +1,7 @@
 import type { Batch } from '../../../lib/protocol/batch.ts'
 import { messageOf, UnknownVersion } from '../../../lib/protocol/errors.ts'
 import type { AppliedBatch } from '../../../lib/protocol/events.ts'
-import { isStateless } from '../../../lib/protocol/witnesses.ts'
+import { isStateless } from '../../../lib/protocol/additions/cluster/witnesses.ts'
 import type { Step } from '../../../lib/protocol/turn.ts'
 import type { Index } from '../../../lib/protocol/types.ts'
 import { versionIn } from '../../../lib/protocol/entries/upgrades.ts'

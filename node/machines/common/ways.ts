@@ -1,10 +1,10 @@
-import { addChanges, NO_CHANGES, sumOf, type Changes } from '../../../lib/protocol/state/changes.ts'
+import { addChanges, NO_CHANGES, sumOf, type Changes } from '../../../lib/protocol/comparison/state/changes.ts'
 import {
   addFailures,
   NO_OUTCOMES,
   outcomesSince,
   type Outcomes,
-} from '../../../lib/protocol/state/outcomes.ts'
+} from '../../../lib/protocol/comparison/state/outcomes.ts'
 import type { Fingerprint } from '../../../lib/protocol/events.ts'
 import type { Index, SnapshotOrigin } from '../../../lib/protocol/types.ts'
 import { ConsumerPositions, type ConsumerPositionsPiece } from './consumerPositions.ts'

@@ -1,5 +1,5 @@
 import { lastIndexOf, type Batch } from '../../../lib/protocol/batch.ts'
-import { UNHASHED, type Evidence } from '../../../lib/protocol/state/comparison.ts'
+import { UNHASHED, type Evidence } from '../../../lib/protocol/comparison/state/comparison.ts'
 import {
   DatabaseBehind,
   messageOf,
@@ -8,9 +8,9 @@ import {
 } from '../../../lib/protocol/errors.ts'
 import type { AppliedBatch } from '../../../lib/protocol/events.ts'
 import { hasBatch, read, type Log } from '../../../lib/protocol/log.ts'
-import { isStateless } from '../../../lib/protocol/witnesses.ts'
+import { isStateless } from '../../../lib/protocol/additions/cluster/witnesses.ts'
 import { showCluster } from '../../../lib/protocol/entries/naming.ts'
-import type { Component, Manifest } from '../../../lib/protocol/state/manifest.ts'
+import type { Component, Manifest } from '../../../lib/protocol/comparison/state/manifest.ts'
 import type { State } from '../../../lib/protocol/state.ts'
 import type { SnapshotChunk } from '../../../lib/protocol/turn.ts'
 import type { Index } from '../../../lib/protocol/types.ts'

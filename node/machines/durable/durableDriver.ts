@@ -14,7 +14,7 @@ import {
   type Subscription,
 } from 'rxjs'
 import { lastIndexOf } from '../../../lib/protocol/batch.ts'
-import { uses } from '../../../lib/protocol/behaviours.ts'
+import { uses } from '../../../lib/protocol/additions/behaviours.ts'
 import {
   barriersAfter,
   isAudit,
@@ -29,7 +29,7 @@ import { messageOf } from '../../../lib/protocol/support/messageOf.ts'
 import type { RequestHeader } from '../../../lib/protocol/requests/sessions.ts'
 import { isWanted } from '../../../lib/protocol/snapshots/take.ts'
 import type { DiskEvent, DiskRequest, Loaded, ReadChunk } from '../../../lib/protocol/storage.ts'
-import { UNHASHED } from '../../../lib/protocol/state/comparison.ts'
+import { UNHASHED } from '../../../lib/protocol/comparison/state/comparison.ts'
 import type { SnapshotChunk, Step } from '../../../lib/protocol/turn.ts'
 import type { Index, Millis, Position } from '../../../lib/protocol/types.ts'
 import { hashesIn } from '../../../lib/protocol/entries/upgrades.ts'

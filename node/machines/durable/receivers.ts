@@ -1,4 +1,4 @@
-import { hasReaders } from '../../../lib/protocol/state/comparison.ts'
+import { hasReaders } from '../../../lib/protocol/comparison/state/comparison.ts'
 import type { Step } from '../../../lib/protocol/turn.ts'
 import type { Index, Millis, NodeId } from '../../../lib/protocol/types.ts'
 

@@ -4,7 +4,7 @@ import { MachineFailed, MigrationChanged, UnknownVersion } from '../../../lib/pr
 import type { AppliedBatch } from '../../../lib/protocol/events.ts'
 import type { Stamp } from '../../../lib/protocol/entries/stamps.ts'
 import { hasPresentUpgrades, namingIn } from '../../../lib/protocol/entries/naming.ts'
-import { allows } from '../../../lib/protocol/levels.ts'
+import { allows } from '../../../lib/protocol/additions/levels/levels.ts'
 import { filterBatches } from '../../../lib/protocol/log.ts'
 import type { State } from '../../../lib/protocol/state.ts'
 import { firstChanged, hashesIn, versionIn } from '../../../lib/protocol/entries/upgrades.ts'

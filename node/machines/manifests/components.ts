@@ -1,5 +1,5 @@
 // Servers of different releases compare these components, so they are a format.
-import type { Component } from '../../../lib/protocol/state/manifest.ts'
+import type { Component } from '../../../lib/protocol/comparison/state/manifest.ts'
 import { fnv1a } from '../../../lib/protocol/support/fnv1a.ts'
 import { sumsIn } from '../../../lib/table/fingerprint.ts'
 import { usesTables } from '../../../lib/table/tree.ts'

@@ -5,7 +5,7 @@ import {
   type Manifest,
   type FieldManifest,
   type PartManifest,
-} from '../../../lib/protocol/state/manifest.ts'
+} from '../../../lib/protocol/comparison/state/manifest.ts'
 import { fnv1a } from '../../../lib/protocol/support/fnv1a.ts'
 import { isTable } from '../../../lib/protocol/support/tableMark.ts'
 import { isInstance } from '../../../lib/protocol/support/values.ts'

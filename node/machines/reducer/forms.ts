@@ -6,7 +6,7 @@ import {
   pathOf,
   type Manifest,
   type PartManifest,
-} from '../../../lib/protocol/state/manifest.ts'
+} from '../../../lib/protocol/comparison/state/manifest.ts'
 import { prototypeOf } from '../../../lib/protocol/support/values.ts'
 import { copyState } from '../../../lib/support/copyState.ts'
 import type { StoredVersions } from '../common/storedVersions.ts'

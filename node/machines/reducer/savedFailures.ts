@@ -5,7 +5,7 @@ import { isMarkedAsFailed } from '../../../lib/protocol/entries/marks.ts'
 import type { Loaded } from '../../../lib/protocol/storage.ts'
 import type { Index, Term } from '../../../lib/protocol/types.ts'
 import type { AppliedRequests } from '../common/deduplication.ts'
-import type { Range } from '../../../lib/protocol/state/replay.ts'
+import type { Range } from '../../../lib/protocol/comparison/state/replay.ts'
 
 /** The bookmark contains the ranges, and is written for each batch. */
 const MAX_RANGES = 16

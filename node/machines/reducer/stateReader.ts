@@ -1,4 +1,4 @@
-import { pathOf } from '../../../lib/protocol/state/manifest.ts'
+import { pathOf } from '../../../lib/protocol/comparison/state/manifest.ts'
 import { messageOf } from '../../../lib/protocol/support/messageOf.ts'
 import { copyState } from '../../../lib/support/copyState.ts'
 import { nameOfPart, type Composed } from '../manifests/leaves.ts'

@@ -17,20 +17,20 @@ import {
   tap,
   timer,
 } from 'rxjs'
-import { uses } from '../../../lib/protocol/behaviours.ts'
+import { uses } from '../../../lib/protocol/additions/behaviours.ts'
 import type { Event } from '../../../lib/protocol/events.ts'
 import { termAt } from '../../../lib/protocol/log.ts'
 import type { State } from '../../../lib/protocol/state.ts'
-import { UNHASHED } from '../../../lib/protocol/state/comparison.ts'
+import { UNHASHED } from '../../../lib/protocol/comparison/state/comparison.ts'
 import {
   isReplayUnchecked,
   isUnchecked,
   type Bookmark,
   type HashAt,
-} from '../../../lib/protocol/state/replay.ts'
+} from '../../../lib/protocol/comparison/state/replay.ts'
 import type { Step } from '../../../lib/protocol/turn.ts'
 import type { Index } from '../../../lib/protocol/types.ts'
-import { isStateless } from '../../../lib/protocol/witnesses.ts'
+import { isStateless } from '../../../lib/protocol/additions/cluster/witnesses.ts'
 import type { Reporting } from '../../notices/notices.ts'
 import type { EngineSettings } from '../../../lib/options/settings.ts'
 import type { Bookmarked, Storage } from '../../../lib/types/adapterTypes.ts'

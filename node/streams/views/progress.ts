@@ -1,7 +1,7 @@
 import type { Observable } from 'rxjs'
 import { NoState } from '../../../lib/protocol/errors.ts'
 import { leaderOf, type State } from '../../../lib/protocol/state.ts'
-import { isStateless } from '../../../lib/protocol/witnesses.ts'
+import { isStateless } from '../../../lib/protocol/additions/cluster/witnesses.ts'
 import type { View } from '../../machines/driver.ts'
 import { sequence } from '../sequence.ts'
 import { isReadable, isRepairedAfter, Pace, whileRunning, type Source } from '../source.ts'

@@ -1,4 +1,4 @@
-import { uses } from '../../../lib/protocol/behaviours.ts'
+import { uses } from '../../../lib/protocol/additions/behaviours.ts'
 import { leaderOf, type State } from '../../../lib/protocol/state.ts'
 import type { Step } from '../../../lib/protocol/turn.ts'
 import type { Millis } from '../../../lib/protocol/types.ts'

@@ -1,5 +1,5 @@
 import { map, type OperatorFunction, type SchedulerLike } from 'rxjs'
-import { uses } from '../../../lib/protocol/behaviours.ts'
+import { uses } from '../../../lib/protocol/additions/behaviours.ts'
 import type { Event } from '../../../lib/protocol/events.ts'
 import type { Envelope } from '../../../lib/protocol/messages.ts'
 import type { State } from '../../../lib/protocol/state.ts'

@@ -9,7 +9,7 @@ import {
   type SchedulerLike,
 } from 'rxjs'
 import type { Event } from '../../../lib/protocol/events.ts'
-import { mayBeRemoved } from '../../../lib/protocol/removal.ts'
+import { mayBeRemoved } from '../../../lib/protocol/additions/cluster/removal.ts'
 import type { Step } from '../../../lib/protocol/turn.ts'
 
 /** Emits `membershipTimeout` each second while this server has no leader, and may have been removed. */

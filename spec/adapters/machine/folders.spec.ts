@@ -1,7 +1,7 @@
 import { migrationsIn, type Migration } from 'rxraft/machine/sqlite'
 import { describe, expect, it } from 'vitest'
 import { split } from '../../../adapters/machine/sqlite/statements/parse.ts'
-import { LATEST_LEVEL } from '../../../lib/protocol/levels.ts'
+import { LATEST_LEVEL } from '../../../lib/protocol/additions/levels/levels.ts'
 import {
   drivers,
   folderWith,

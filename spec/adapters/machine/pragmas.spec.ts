@@ -1,6 +1,6 @@
 import type { Migration } from 'rxraft/machine/sqlite'
 import { describe, expect, it } from 'vitest'
-import { LATEST_LEVEL } from '../../../lib/protocol/levels.ts'
+import { LATEST_LEVEL } from '../../../lib/protocol/additions/levels/levels.ts'
 import { drivers, inMemory, STAMPED } from './support.ts'
 
 const PEOPLE = `create table person (id integer primary key, boss, name check (name <> ''), fax unique);

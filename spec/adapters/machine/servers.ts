@@ -24,7 +24,7 @@ import { sqlite, type DriverName, type SqliteOptions } from 'rxraft/machine/sqli
 import { memory } from 'rxraft/storage/memory'
 import { network } from 'rxraft/transport/memory'
 import { onTestFinished } from 'vitest'
-import { sumOf } from '../../../lib/protocol/state/changes.ts'
+import { sumOf } from '../../../lib/protocol/comparison/state/changes.ts'
 import { Journal } from '../../../node/machines/durable/journal.ts'
 import { TABLE, temporaryPath } from './support.ts'
 

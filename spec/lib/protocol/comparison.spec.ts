@@ -2,14 +2,14 @@ import { describe, expect, it } from 'vitest'
 import { pack } from '../../../lib/protocol/batch.ts'
 import { compareOutcomes } from '../../../lib/protocol/comparison/findings.ts'
 import { hashValue } from '../../../lib/protocol/comparison/hashValue.ts'
-import { readNote } from '../../../lib/protocol/notes.ts'
+import { readNote } from '../../../lib/protocol/additions/notes/notes.ts'
 import {
   addFailures,
   NO_OUTCOMES,
   outcomesAfter,
   outcomesSince,
-} from '../../../lib/protocol/state/outcomes.ts'
-import { NO_FINDING } from '../../../lib/protocol/state/comparison.ts'
+} from '../../../lib/protocol/comparison/state/outcomes.ts'
+import { NO_FINDING } from '../../../lib/protocol/comparison/state/comparison.ts'
 import type { Forward } from '../../../lib/protocol/messages.ts'
 
 it('the digest of failures is a format', () => {

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { correctionsAbove, keptOutBy } from '../../../lib/protocol/corrections.ts'
-import { LATEST_LEVEL } from '../../../lib/protocol/levels.ts'
+import { correctionsAbove, keptOutBy } from '../../../lib/protocol/additions/levels/corrections.ts'
+import { LATEST_LEVEL } from '../../../lib/protocol/additions/levels/levels.ts'
 
 it('each level has a row, and no row is of a level that this release lacks', () => {
   const levels = Array.from({ length: LATEST_LEVEL + 1 }, (_, i) => i + 1)

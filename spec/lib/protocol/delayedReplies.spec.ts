@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Message } from '../../../lib/protocol/messages.ts'
-import { isDeferrable } from '../../../lib/protocol/deferral.ts'
+import { isDeferrable } from '../../../lib/protocol/additions/shortcuts/deferral.ts'
 import { follower, leader, proposal, received, type Server } from './harness/server.ts'
 
 const reply = (term: number): Message => ({ type: 'heartbeatReply', term, round: 1 })

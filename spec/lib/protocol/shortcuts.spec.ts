@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { isDeferrable } from '../../../lib/protocol/deferral.ts'
+import { isDeferrable } from '../../../lib/protocol/additions/shortcuts/deferral.ts'
 import { NO_ROUND, type Message } from '../../../lib/protocol/messages.ts'
 import type { Step } from '../../../lib/protocol/turn.ts'
 import { batchOf } from './harness/entries.ts'

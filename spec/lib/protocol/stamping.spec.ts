@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { stampBefore } from '../../../lib/protocol/stamping.ts'
+import { stampBefore } from '../../../lib/protocol/additions/levels/stamping.ts'
 import { stampIn } from '../../../lib/protocol/entries/stamps.ts'
 import { namingEntry } from '../../../lib/protocol/entries/naming.ts'
 import { append, emptyLog } from '../../../lib/protocol/log.ts'

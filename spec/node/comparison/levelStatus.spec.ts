@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { LATEST_LEVEL } from '../../../lib/protocol/levels.ts'
+import { LATEST_LEVEL } from '../../../lib/protocol/additions/levels/levels.ts'
 import type { State } from '../../../lib/protocol/state.ts'
 import { LevelStatus } from '../../../node/versions/levelStatus.ts'
 import { running, Servers } from '../../docs/remedies/servers.ts'

@@ -1,6 +1,6 @@
 import { switchMap, take } from 'rxjs'
 import { describe, expect, it } from 'vitest'
-import { sendNote } from '../../../lib/protocol/notes.ts'
+import { sendNote } from '../../../lib/protocol/additions/notes/notes.ts'
 import { finish, patchTurn, send, startTurn, update } from '../../../lib/protocol/turn.ts'
 import type { Step, Turn } from '../../../lib/protocol/turn.ts'
 import { Steps, type Concern } from '../../../operators/engine/concerns.ts'

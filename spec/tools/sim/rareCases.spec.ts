@@ -10,7 +10,7 @@ import type { ClusterRun } from '../../../extensions/testing/simulation/applicat
 import { presets, type Preset } from '../../../extensions/testing/simulation/application/presets.ts'
 import { NO_BUG } from '../../../extensions/testing/simulation/application/world.ts'
 import { StorageError } from '../../../lib/protocol/errors.ts'
-import { ASK_MS } from '../../../lib/protocol/state/comparison.ts'
+import { ASK_MS } from '../../../lib/protocol/comparison/state/comparison.ts'
 import { simulateScript } from '../../../tools/sim/everything.ts'
 
 const SEEDS = Array.from({ length: Number(process.env['SEEDS'] ?? 1) }, (_, i) => i + 1)

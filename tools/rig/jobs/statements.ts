@@ -2,7 +2,7 @@
 import type { SqliteOptions, SqlValue } from 'rxraft/machine/sqlite'
 import type { Connection, Driver } from '../../../adapters/machine/sqlite/drivers.ts'
 import { claim, Writer } from '../../../adapters/machine/sqlite/writer.ts'
-import { LATEST_LEVEL } from '../../../lib/protocol/levels.ts'
+import { LATEST_LEVEL } from '../../../lib/protocol/additions/levels/levels.ts'
 import type { Workload } from './workloads.ts'
 
 export const watched = (

@@ -1,4 +1,4 @@
-import { allows } from '../../../../lib/protocol/levels.ts'
+import { allows } from '../../../../lib/protocol/additions/levels/levels.ts'
 import { isInstance } from '../../../../lib/protocol/support/values.ts'
 import type { SharedByParts } from '../../../../lib/results/tracked.ts'
 import type { Buffering } from '../../../../lib/types/writeBuffer.ts'

@@ -1,4 +1,4 @@
-import { allows } from '../../../../lib/protocol/levels.ts'
+import { allows } from '../../../../lib/protocol/additions/levels/levels.ts'
 import { Unsupported } from '../../../runtime.ts'
 import type { Connection } from '../drivers.ts'
 import { SqlError } from '../errors.ts'

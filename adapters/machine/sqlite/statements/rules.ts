@@ -1,6 +1,6 @@
 // The rules read the text of a statement, because its `explain` differs between versions of SQLite. They also cover
 // defaults, triggers and views: the statement that creates one passes through here.
-import { allows } from '../../../../lib/protocol/levels.ts'
+import { allows } from '../../../../lib/protocol/additions/levels/levels.ts'
 import { canBeTable, isCompared, isLookalike } from './lookalikes.ts'
 import { argumentsAt, hasAt, type Token } from './tokens.ts'
 

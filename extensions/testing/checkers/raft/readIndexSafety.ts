@@ -1,4 +1,4 @@
-import { uses } from '../../../../lib/protocol/behaviours.ts'
+import { uses } from '../../../../lib/protocol/additions/behaviours.ts'
 import type { Step } from '../../../../lib/protocol/turn.ts'
 import type { Members, Millis, NodeId, Term } from '../../../../lib/protocol/types.ts'
 import { PerIncarnation } from '../support/perIncarnation.ts'

@@ -1,5 +1,5 @@
 import { isWrittenAfter, trackingOf } from '../../../../lib/results/tracked.ts'
-import { LATEST_LEVEL } from '../../../../lib/protocol/levels.ts'
+import { LATEST_LEVEL } from '../../../../lib/protocol/additions/levels/levels.ts'
 import type {
   DurableEntry,
   DurableMachine,

@@ -1,6 +1,6 @@
 import { firstValueFrom, timer } from 'rxjs'
 import { ConfigError } from '../../../../lib/protocol/errors.ts'
-import { isFingerprint } from '../../../../lib/protocol/fingerprints.ts'
+import { isFingerprint } from '../../../../lib/protocol/comparison/fingerprints.ts'
 import type { DurableMachine } from '../../../../lib/types/durableMachine.ts'
 import type { Machine } from '../../../../lib/types/machine.ts'
 import { refuseSurplus, refuseUnknownNames } from '../../arguments.ts'

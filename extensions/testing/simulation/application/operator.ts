@@ -1,6 +1,6 @@
 import { noop } from 'rxjs'
 import { MachineFailed, UnknownVersion } from '../../../../lib/protocol/errors.ts'
-import { LATEST_LEVEL } from '../../../../lib/protocol/levels.ts'
+import { LATEST_LEVEL } from '../../../../lib/protocol/additions/levels/levels.ts'
 import { fullMembers } from '../../../../lib/protocol/members.ts'
 import type { Index, NodeId } from '../../../../lib/protocol/types.ts'
 import type { CommandResult } from '../../../../node/machines/common/sessions.ts'

@@ -1,5 +1,5 @@
 import { defer, first, forkJoin, last, noop, of, tap, type Observable } from 'rxjs'
-import { ASK_MS } from '../../../../lib/protocol/state/comparison.ts'
+import { ASK_MS } from '../../../../lib/protocol/comparison/state/comparison.ts'
 import { Diverged } from '../../../../lib/protocol/errors.ts'
 import type { Index, NodeId } from '../../../../lib/protocol/types.ts'
 import type { BooksNode } from './books.ts'

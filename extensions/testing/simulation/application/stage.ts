@@ -1,5 +1,5 @@
 import { Subject, type Observable } from 'rxjs'
-import { ALL_BEHAVIOURS } from '../../../../lib/protocol/behaviours.ts'
+import { ALL_BEHAVIOURS } from '../../../../lib/protocol/additions/behaviours.ts'
 import {
   MachineFailed,
   ReplayDiffers,

@@ -1,4 +1,4 @@
-import { isWitnessMajorityPossible } from '../../../../lib/protocol/witnesses.ts'
+import { isWitnessMajorityPossible } from '../../../../lib/protocol/additions/cluster/witnesses.ts'
 import type { Members, NodeId, MembershipChange } from '../../../../lib/protocol/types.ts'
 import { Prng } from '../profile/prng.ts'
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { LATEST_LEVEL } from '../../../../lib/protocol/levels.ts'
+import { LATEST_LEVEL } from '../../../../lib/protocol/additions/levels/levels.ts'
 import { namingIn } from '../../../../lib/protocol/entries/naming.ts'
 import { append, ask, heartbeat } from '../harness/messages.ts'
 import {

@@ -17,7 +17,7 @@ import {
 } from 'rxjs'
 import type { RaftError } from 'rxraft'
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { LATEST_LEVEL } from '../../../../lib/protocol/levels.ts'
+import { LATEST_LEVEL } from '../../../../lib/protocol/additions/levels/levels.ts'
 import type { Facts } from '../../../../node/machines/common/facts.ts'
 import { temporaryDirectories } from '../../../adapters/storage/directories.ts'
 import { released } from '../../../../tools/rig/released.ts'

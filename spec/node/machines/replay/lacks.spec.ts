@@ -1,7 +1,7 @@
 import { filter, pipe } from 'rxjs'
 import { combine, defineMachine, type Envelope } from 'rxraft'
 import { describe, expect, it } from 'vitest'
-import { isNote, readNote } from '../../../../lib/protocol/notes.ts'
+import { isNote, readNote } from '../../../../lib/protocol/additions/notes/notes.ts'
 import { rulesOf } from '../../../../lib/support/commandRules.ts'
 import { book, booking, first, renamed, shop, type Shop } from './releases.ts'
 import { databases, Theatre, type Options } from './theatre.ts'

@@ -1,7 +1,7 @@
 import { filter, pipe } from 'rxjs'
 import type { Envelope, Transport } from 'rxraft'
 import { describe, expect, it } from 'vitest'
-import { isNote } from '../../../../lib/protocol/notes.ts'
+import { isNote } from '../../../../lib/protocol/additions/notes/notes.ts'
 import { changed, first, renamed, type Shop } from './releases.ts'
 import { databases, dropping, Theatre } from './theatre.ts'
 

@@ -1,0 +1,44 @@
+import { uses } from '../behaviours.ts'
+import { allows, LATEST_LEVEL } from './levels.ts'
+import { termAt } from '../../log.ts'
+import { peerOf, type State } from '../../state.ts'
+import type { Turn } from '../../turn.ts'
+import type { NodeId } from '../../types.ts'
+import { fullMembers } from '../../members.ts'
+
+/** The time that the members of a new cluster have to start, after its first leader did. */
+const START_MS = 5_000
+
+export const asksBeforeBootstrap = ({ log, config }: State): boolean =>
+  log.lastIndex === 0 && uses(config, 'levelsBeforeBootstrap') && config.compares === true
+
+/**
+ * The level for entry 1: the highest, unless the election has shown that a member lacks it. A member that has voted
+ * without a report is of 0.2 or earlier, which a stamp keeps out anyway.
+ */
+export function firstLevel(state: State): number | undefined {
+  const { members, comparison, config, clock } = state
+  if (config.sealsLater === true) return undefined
+  const levels = fullMembers(members)
+    .filter((id) => id !== config.id && comparison.peers.has(id))
+    .map((id) => peerOf(state, id).level)
+    .filter((level) => clock === undefined || allows(level, 'stamps'))
+  const level = Math.min(LATEST_LEVEL, ...levels)
+  return allows(level, 'levelInFirstEntry') ? level : undefined
+}
+
+/** Not twice in a term, and not while the seal could stop a member. */
+export function maySeal(turn: Turn, level: number): boolean {
+  const { term, members, comparison } = turn.state
+  if (comparison.sealed?.term === term && comparison.sealed.level >= level) return false
+  return !fullMembers(members).some((id) => mayBeOld(turn, id, level))
+}
+
+/** Only the first leader can know that a member has never run. */
+function mayBeOld({ state, at }: Turn, id: NodeId, level: number): boolean {
+  const { config, role, log, term, disk } = state
+  if (id === config.id || peerOf(state, id).level >= level) return false
+  const progress = role.type === 'leader' ? role.progress.find((it) => it.id === id) : undefined
+  const hasNeverRun = termAt(log, 1) === term && progress?.match === 0 && progress.round === 0
+  return !hasNeverRun || at - disk.loadedAt < START_MS
+}
