@@ -55,7 +55,7 @@ function* aboutPeers(before: Seen, now: Seen): Generator<Content> {
     if (index === undefined) {
       yield { code: 'peer-equal', peer, message: `no difference from ${peer} is known any more` }
     } else {
-      const message = `${peer} and this server differ at entry ${index}: the side without a majority refuses its callers, but may be the right one. Choose the right state, as in docs/guide/divergence.md#repair-a-server`
+      const message = `${peer} and this server differ at entry ${index}: the side without a majority refuses its callers, but may be the right one. Choose the right state, as in docs/operate/troubleshooting.md#states-that-differ`
       yield { code: 'peer-differs', peer, message }
     }
   }

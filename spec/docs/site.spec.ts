@@ -53,8 +53,8 @@ it('on the site, the links of the concepts open the scenarios that they name', (
 
 it('the site refuses a link to a missing scenario', () => {
   const root = folderWith({
-    'README.md': '[A flood](docs/playground.md#scenarios)',
-    'docs/playground.md': '',
+    'README.md': '[A flood](docs/testing.md#scenarios)',
+    'docs/testing.md': '',
   })
   expect(() => collectPages(root)).toThrow('overview.md links to the scenario "A flood"')
 })

@@ -9,7 +9,7 @@ import { startNode } from '../../tools/rig/child.ts'
 import { forTest } from '../support/forTest.ts'
 
 const codeOf = (name: string): string =>
-  blocksOf('docs/guide/threads.md').find(({ marks }) => marks.includes(name))!.code
+  blocksOf('docs/guide/processes.md').find(({ marks }) => marks.includes(name))!.code
 
 /** The main thread is blocked until a byte arrives, and then adds 1. It does so twice. */
 const BLOCKING = `
@@ -24,12 +24,12 @@ it("the guide's nodes in threads elect and commit while the main threads are blo
   const cwd = folderWith('')
   onTestFinished(() => remove(cwd))
   writeFileSync(join(cwd, 'node.mjs'), codeOf('node.mjs'))
-  writeFileSync(join(cwd, 'main.mjs'), codeOf('main.mjs') + BLOCKING)
+  writeFileSync(join(cwd, 'application.mjs'), codeOf('application.mjs') + BLOCKING)
   const peers = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
   const same = { ...process.env, PEERS: peers.join(), SECRET: crypto.randomUUID() }
   const servers = peers.map((listen, i) => {
     const env = { ...same, DATA: `data-${i}`, LISTEN: listen }
-    const child = forTest(startNode(['main.mjs'], { cwd, env }))
+    const child = forTest(startNode(['application.mjs'], { cwd, env }))
     let read = 0
     const next = () => child.line(read++)
     return { child, next, add: () => (child.process.stdin!.write('.'), next()) }
@@ -98,7 +98,7 @@ describe('a process ends by itself after it has used a thread', () => {
     const cwd = folderOf({
       'node.mjs': `import { combine } from 'rxraft'; import { coordination } from 'rxraft/coordination'
         ${nodeWith('').replace(COUNTER, `combine({ app: ${COUNTER}, ...coordination }, { main: 'app' })`)}`,
-      'main.mjs': `import { ConfigError } from 'rxraft'; import { admin } from 'rxraft/admin'
+      'application.mjs': `import { ConfigError } from 'rxraft'; import { admin } from 'rxraft/admin'
         import { coordinate } from 'rxraft/coordination'
         ${mainWith(
           '',
@@ -111,7 +111,7 @@ describe('a process ends by itself after it has used a thread', () => {
     const outdir = folderOf({})
     for (const name of ['node_modules', 'dist', 'package.json']) rmSync(join(outdir, name))
     const options = { bundle: true, minify: true, platform: 'node', format: 'esm' } as const
-    const entryPoints = ['main.mjs', 'node.mjs']
+    const entryPoints = ['application.mjs', 'node.mjs']
     buildSync({
       ...options,
       entryPoints,
@@ -122,7 +122,7 @@ describe('a process ends by itself after it has used a thread', () => {
       outdir,
       outExtension: { '.js': '.mjs' },
     })
-    await expectOutput(outdir, ['main.mjs'], ['200', 'held', 'true', '2'])
+    await expectOutput(outdir, ['application.mjs'], ['200', 'held', 'true', '2'])
   })
 
   it('with SQLite, whose errors keep their classes', () =>
@@ -134,7 +134,7 @@ describe('a process ends by itself after it has used a thread', () => {
             `sqlite('app.db', { migrations: ['create table t (n unique)'], query: (db) => db.all('select n from t'),
               apply: (db, n) => db.get('insert into t values (?) returning n', n).n })`,
           )}`,
-        'main.mjs': `import { ConstraintViolated } from 'rxraft/machine/sqlite'
+        'application.mjs': `import { ConstraintViolated } from 'rxraft/machine/sqlite'
           ${mainWith(
             '',
             `await node.apply(1)
@@ -142,7 +142,7 @@ describe('a process ends by itself after it has used a thread', () => {
             console.log(JSON.stringify(await node.read(0))); ${ONCE}`,
           )}`,
       }),
-      ['main.mjs'],
+      ['application.mjs'],
       ['true', '[{"n":1}]', '2'],
     ))
 
@@ -152,7 +152,7 @@ describe('a process ends by itself after it has used a thread', () => {
         'node.cjs': `const { combine } = require('rxraft'), { coordination } = require('rxraft/coordination')
           require('rxraft/thread').exposeReplica({ directory: require('node:worker_threads').workerData,
             machine: combine({ app: ${COUNTER}, ...coordination }, { main: 'app' }) })`,
-        'main.mjs': `
+        'application.mjs': `
           import { Module } from '@nestjs/common'
           import { NestFactory } from '@nestjs/core'
           import { Consumer, RAFT_COORDINATOR, RAFT_NODE, RaftModule, Worker } from 'rxraft/nest'
@@ -176,7 +176,7 @@ describe('a process ends by itself after it has used a thread', () => {
           console.log(await new Promise((resolve) => ((onCommit = resolve), node.apply(5))))
           await app.close()`,
       }),
-      ['main.mjs'],
+      ['application.mjs'],
       ['42', '5', '6'],
     ))
 })
@@ -194,9 +194,9 @@ it('SIGTERM runs the tasks of the application, and a request under way gets its 
     node.onStop(() => (onStop(), server.close()))`
   const cwd = folderOf({
     'node.mjs': nodeWith(''),
-    'main.mjs': mainWith('handleSignals: true', serving),
+    'application.mjs': mainWith('handleSignals: true', serving),
   })
-  const child = run(cwd, 'main.mjs')
+  const child = run(cwd, 'application.mjs')
   const response = fetch(`http://127.0.0.1:${await child.line(0)}`).then((it) => it.text())
   await child.line(1)
   expect(await child.end('SIGTERM')).toEqual({ code: 0, signal: null })
@@ -213,9 +213,9 @@ it('a blocked application fails its health check, and the log says so meanwhile'
     readSync(0, Buffer.alloc(1))`
   const cwd = folderOf({
     'node.mjs': nodeWith(''),
-    'main.mjs': mainWith('hangTimeout: 500', hanging),
+    'application.mjs': mainWith('hangTimeout: 500', hanging),
   })
-  const child = run(cwd, 'main.mjs')
+  const child = run(cwd, 'application.mjs')
   let status: number | undefined
   const answered = fetch(await child.line(0)).then((it) => (status = it.status))
   await child.until(() => child.stderr.includes('the node pauses until it runs again'), 'a warning')
@@ -232,19 +232,19 @@ it('a failure of the node ends the process, unless the application handles it', 
     )}`
   const files = (after: string) => ({
     'node.mjs': failing,
-    'main.mjs': mainWith('', `${after}; await node.apply(1)`),
+    'application.mjs': mainWith('', `${after}; await node.apply(1)`),
   })
-  const child = run(folderOf(files('')), 'main.mjs')
+  const child = run(folderOf(files('')), 'application.mjs')
   expect([(await child.exited).code, child.stderr.includes('Error: cut')]).toEqual([1, true])
   const handling = 'node.role$.subscribe({ error: ({ message }) => console.log(message) })'
-  await expectOutput(folderOf(files(handling)), ['main.mjs'], ['cut'])
+  await expectOutput(folderOf(files(handling)), ['application.mjs'], ['cut'])
 })
 
 it('with `sameHost`, the workers of node:cluster form a cluster, and leave on a disconnect or a signal', async () => {
   const primary = `
     import cluster from 'node:cluster'
     import { once } from 'node:events'
-    cluster.setupPrimary({ exec: 'main.mjs' })
+    cluster.setupPrimary({ exec: 'application.mjs' })
     const workers = [cluster.fork(), cluster.fork()]
     console.log((await Promise.all(workers.map(async (it) => (await once(it, 'message'))[0]))).sort().join())
     for (const end of [(it) => it.disconnect(), (it) => it.process.kill('SIGTERM')]) {
@@ -257,7 +257,7 @@ it('with `sameHost`, the workers of node:cluster form a cluster, and leave on a 
   )
   const cwd = folderOf({
     'primary.mjs': primary,
-    'main.mjs': main,
+    'application.mjs': main,
     'node.mjs': nodeWith('sameHost: true'),
   })
   await expectOutput(cwd, ['primary.mjs'], ['1,2', 'stops', '0,', 'stops', '0,'])
@@ -272,7 +272,7 @@ it("a full heap of the thread refuses what grows, and the application's heap doe
           put: { grows: true, apply: (rows, { key, row }) => [rows.with(key, row), null] },
           clear: () => [Table.empty(), null] } })`,
       )}`,
-    'main.mjs': `import { NoSpace } from 'rxraft'
+    'application.mjs': `import { NoSpace } from 'rxraft'
       ${mainWith(
         'resourceLimits: { maxOldGenerationSizeMb: 96 }',
         `const row = 'x'.repeat(200_000)
@@ -286,14 +286,14 @@ it("a full heap of the thread refuses what grows, and the application's heap doe
         await node.leave()`,
       )}`,
   })
-  await expectOutput(cwd, ['main.mjs'], [`true none ${96 * 2 ** 20}`, 'true'])
+  await expectOutput(cwd, ['application.mjs'], [`true none ${96 * 2 ** 20}`, 'true'])
 })
 
 it("the application's memory fills the container of its node, until it is garbage", async () => {
   const cwd = folderOf({
     'node.mjs': `process.constrainedMemory = () => 400 * 2 ** 20
       ${nodeWith('log: false')}`,
-    'main.mjs': mainWith(
+    'application.mjs': mainWith(
       '',
       `for (const isFull of [true, false]) {
         globalThis.own = isFull ? [new Array(25e6).fill(0.5), Buffer.alloc(2e8, 1)] : []
@@ -303,5 +303,5 @@ it("the application's memory fills the container of its node, until it is garbag
       await node.leave()`,
     ),
   })
-  await expectOutput(cwd, ['main.mjs'], ['container true', 'container false'])
+  await expectOutput(cwd, ['application.mjs'], ['container true', 'container false'])
 })

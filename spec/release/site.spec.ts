@@ -103,6 +103,6 @@ describe.skipIf(lacksBrowser)('the site, below a path as on GitHub Pages', () =>
       .click()
     await shows(page, 'Copy as a test')
     await page.getByRole('link', { name: 'Manual' }).click()
-    await page.waitForURL(`${url}docs/guide/playground.html`)
+    await page.waitForURL(`${url}docs/guide/testing.html#try-faults-in-the-playground`)
   })
 })

@@ -1,4 +1,4 @@
-/** `npm run disks -- [pattern] [--sample N] [--seed S] [--results FILE] [--lanes 16] [--same-host] [--list] [--verbose]`: see docs/internals/disk-sweep.md. */
+/** `npm run disks -- [pattern] [--sample N] [--seed S] [--results FILE] [--lanes 16] [--same-host] [--list] [--verbose]`: see docs/internals/disk.md#the-sweep-of-the-disk. */
 import { createHash } from 'node:crypto'
 import { appendFileSync, existsSync, readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'

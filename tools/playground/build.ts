@@ -18,7 +18,7 @@ const outdir =
     : resolve(process.env['INIT_CWD'] ?? '.', positionals[0])
 
 // Without a site, the manual is the Markdown in this folder.
-const manual = values.manual ?? relative(outdir, 'docs/guide/playground.md').replaceAll('\\', '/')
+const manual = values.manual ?? relative(outdir, 'docs/guide/testing.md').replaceAll('\\', '/')
 
 await build({
   entryPoints: ['index.html', 'main.tsx', 'style.css'].map((file) => `tools/playground/ui/${file}`),

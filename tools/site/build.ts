@@ -42,7 +42,7 @@ for (const [path, contents] of files) write(path, contents)
 run(`npm run --silent docs -- ${PAGES}/public/api --manual "${base}" --index ${PAGES}/${EXPORTS}`)
 // A link to the folder `playground` would become a page of that name.
 run(
-  `npm run --silent playground:build -- ${PAGES}/public/play --manual "${base}docs/guide/playground.html"`,
+  `npm run --silent playground:build -- ${PAGES}/public/play --manual "${base}docs/guide/testing.html#try-faults-in-the-playground"`,
 )
 write('public/icon.svg', readFileSync('tools/site/icon.svg'))
 write('public/font-licence.txt', readFileSync('extensions/admin/ui/fonts/LICENSE.txt'))

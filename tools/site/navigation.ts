@@ -8,7 +8,7 @@ const GROUPS = [
   [
     'State and streams',
     'guide',
-    'commands state-machines tables reads live-views streams outbox raft testing playground',
+    'commands state-machines tables live-views streams outbox raft testing',
   ],
   [
     'Jobs and locks',
@@ -19,7 +19,7 @@ const GROUPS = [
   [
     'Production',
     'guide',
-    'hosting replicas processes lifecycle deploying divergence threads tools',
+    'hosting replicas processes lifecycle deploying tools',
   ],
   [
     'Operate an application',
@@ -30,8 +30,9 @@ const GROUPS = [
   [
     'Reference',
     'reference',
-    'exports node options machines replicas deploy-checks tables sqlite coordination clients recipes adapters errors command-line http-api metrics log-events runtimes old-releases',
+    'exports node options machines replicas deploy-checks tables sqlite coordination clients recipes adapters errors command-line http-api metrics log-events runtimes',
   ],
+  ['Old releases', 'changelog', 'old-releases'],
   ['For contributors', 'internals', 'architecture vocabulary laws'],
 ] as const
 

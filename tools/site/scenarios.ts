@@ -2,9 +2,9 @@ import { posix } from 'node:path'
 import { hashOf } from '../playground/model/link.ts'
 import { READY } from '../playground/model/ready.ts'
 
-const LINK = /\[([^\]]+)\]\([^)\s]*playground\.md#scenarios\)/g
+const LINK = /\[([^\]]+)\]\([^)\s]*testing\.md#scenarios\)/g
 
-/** Lets `[An election](playground.md#scenarios)` open that scenario: only the site has a playground to link to. */
+/** Lets `[An election](testing.md#scenarios)` open that scenario: only the site has a playground to link to. */
 export const linkScenarios = (page: string, text: string): string =>
   text.replace(LINK, (_, name: string) => {
     const ready = READY.find((it) => it.name === name)

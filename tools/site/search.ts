@@ -36,7 +36,7 @@ export const miniSearch = {
       // Pages for contributors come after all others.
       if (/\/docs\/internals\/|\/CONTRIBUTING\./.test(id)) return 1e-6
       // The long tables and lists of these pages match some words of almost any question.
-      return /\/docs\/(reference\/|#)|\/CHANGELOG\./.test(id) ? 0.5 : 1
+      return /\/docs\/(reference\/|changelog\/|#)|\/CHANGELOG\./.test(id) ? 0.5 : 1
     },
   },
 }

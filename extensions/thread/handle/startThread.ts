@@ -31,7 +31,7 @@ const YOUNG_MIB = 24
  * ```
  *
  * Resolves and rejects as `replica()` does, and with `ConfigError` for a module that cannot be loaded. Use the handle like a
- * node. Its handlers run in the application. See docs/guide/threads.md.
+ * node. Its handlers run in the application. See docs/guide/processes.md#run-the-node-in-a-worker-thread.
  *
  * @param module A URL, or the path of a file.
  */

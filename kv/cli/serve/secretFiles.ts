@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { isText, NO_TEXT, textIn } from '../../access/files.ts'
 
-const PAGE = 'docs/operate/upgrades.md#files-that-05-misread'
+const PAGE = 'docs/changelog/old-releases.md#files-that-05-misread'
 const CREATE = "Create a new secret with 'openssl rand -hex 32 > NEW'."
 
 /** How to replace the secret of each option. */

@@ -98,7 +98,7 @@ describe.skipIf(lacksBrowser)('the playground', () => {
     await shows(page, 'Logs at 59 ms')
 
     const manual = await page.getByRole('link', { name: 'Manual' }).getAttribute('href')
-    expect(fileURLToPath(new URL(manual!, url))).toBe(resolve('docs/guide/playground.md'))
+    expect(fileURLToPath(new URL(manual!, url))).toBe(resolve('docs/guide/testing.md'))
   })
 
   it('the slider moves in both directions, and shows messages, logs and steps', async () => {

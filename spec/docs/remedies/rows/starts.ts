@@ -78,7 +78,7 @@ export const starts: Remedy[] = [
         await restart('ab'[i]!, old)
       }
       const steps = await stores.logs('a', 'secret-not-text')
-      const page = readFileSync('docs/operate/upgrades.md', 'utf8')
+      const page = readFileSync('docs/changelog/old-releases.md', 'utf8')
       execSync(copy(/`(node -p .* > TEXT)`/, page), { cwd: stores.root })
       await restart('b', '--secret-file TEXT')
       expect(stores.lines('b', 'secret-not-text')).toEqual([])
