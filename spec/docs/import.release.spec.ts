@@ -3,7 +3,7 @@ import { eventually } from '../../tools/rig/eventually.ts'
 import { blocksOf } from './blocks.ts'
 import { folderWith, remove, start } from './run.ts'
 
-const { code } = blocksOf('docs/guide/commands.md').find(({ code }) => code.includes('rowsFrom'))!
+const { code } = blocksOf('docs/reference/node.md').find(({ code }) => code.includes('rowsFrom'))!
 
 const RUN_MS = 180_000
 

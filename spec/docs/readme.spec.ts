@@ -18,7 +18,7 @@ const runnable = blocks.filter(isRunnable).map((block) => ({ ...block, at: at(bl
 /** Examples that only run as a part of the reader's program. */
 const fragments = blocks.filter(
   (block) =>
-    /^docs\/(guide\/|reference\/clients)/.test(block.file) &&
+    (/^docs\/(guide\/|reference\/clients)/.test(block.file) || block.marks.includes('compile')) &&
     // The release tier installs React and Angular, and compiles this page.
     block.file !== 'docs/guide/react.md' &&
     block.language === 'ts' &&

@@ -49,7 +49,7 @@ export const manual: ReadonlyMap<Key, string> = [
   ...codesOf('error', 'reference/errors', /^\| error +\| code/, 1),
   ...codesOf('http', 'reference/errors', /^\| status/, 1),
   ...codesOf('transfer-failed', 'reference/errors', /TransferFailed/),
-  ...codesOf('change-refused', 'operate/members', /ChangeRefused/),
+  ...codesOf('change-refused', 'reference/errors', /ChangeRefused/),
   ...codesOf('notice', 'reference/log-events', /^\| event/),
   ...codesOf('waiting', 'reference/replicas', /^\| `code`/),
   ...troubles(read('docs/operate/troubleshooting.md')),

@@ -9,7 +9,7 @@ it('each level has a row, and no row is of a level that this release lacks', () 
 })
 
 it('the manual lists each correction with its level', () => {
-  const page = readFileSync('docs/operate/upgrades.md', 'utf8')
+  const page = readFileSync('docs/changelog/old-releases.md', 'utf8')
   for (const { name, level } of correctionsAbove(0, () => true))
     expect(page).toMatch(new RegExp(`^\\| \`${name}\` +\\| ${level} `, 'm'))
 })
