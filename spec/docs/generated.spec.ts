@@ -27,3 +27,13 @@ it('a flag of serve without a table on the page is an error', async () => {
   const page = read(path).replace('generated: serve, Security', 'nothing')
   await expect(generate(path, page)).rejects.toThrow('--secret-file <file> needs a help group')
 })
+
+it('the page of options begins with a table of ten', () => {
+  const [, first] = read('docs/reference/options.md').split(/^## /m)
+  expect(first!.match(/^\| `/gm)).toHaveLength(10)
+})
+
+it('a table that picks a missing option is an error', async () => {
+  const page = '<!-- generated: lib/options/options.ts#RaftOptions:gone --><!-- end -->'
+  await expect(generate('docs/reference/options.md', page)).rejects.toThrow('has no option gone')
+})

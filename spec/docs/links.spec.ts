@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { posix } from 'node:path'
 import { expect, it } from 'vitest'
 import { documents } from './blocks.ts'
@@ -34,6 +34,20 @@ it('every link in the docs leads to a file that exists, and to a heading in it',
       .filter((link) => !/^[a-z]+:/.test(link) && isBroken(file, link))
       .map((link) => `${file}: ${link}`),
   )
+  expect(broken).toEqual([])
+})
+
+it('every page that a message, a comment or a deployment file names exists, with its heading', () => {
+  const broken = ['lib', 'operators', 'node', 'adapters', 'extensions', 'kv', 'examples/recipes']
+    .flatMap((folder) =>
+      readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((it) => `${folder}/${it}`),
+    )
+    .filter((file) => /(\.(tsx?|yaml|service)|Dockerfile)$/.test(file))
+    .flatMap((file) =>
+      [...readFileSync(file, 'utf8').matchAll(/\bdocs\/[\w/-]+\.md(?:#[\w-]+)?/g)]
+        .filter(([link]) => isBroken('README.md', link))
+        .map(([link]) => `${file}: ${link}`),
+    )
   expect(broken).toEqual([])
 })
 

@@ -9,7 +9,7 @@ export const withOptionTables = (page: string): string =>
   fill(page, (places) => {
     const options = places
       .split(' ')
-      .flatMap((place) => optionsOf(place))
+      .flatMap(optionsAt)
       .filter((it) => !it.isDeprecated)
     return [...new Set(options.map(({ group }) => group))]
       .flatMap((group) => [
@@ -18,6 +18,18 @@ export const withOptionTables = (page: string): string =>
       ])
       .join('\n\n')
   })
+
+/** `FILE#INTERFACE:a,b` picks these options, in this order and without the headings of their groups. */
+function optionsAt(selection: string): DocumentedOption[] {
+  const [place = '', names] = selection.split(':')
+  const options = optionsOf(place)
+  if (names === undefined) return options
+  return names.split(',').map((name) => {
+    const option = options.find((it) => it.name === name)
+    if (option === undefined) throw new Error(`${place} has no option ${name}`)
+    return { ...option, group: undefined }
+  })
+}
 
 function rowOf({ name, type, range, default: byDefault, text }: DocumentedOption): Row {
   const values =
