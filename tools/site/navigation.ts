@@ -16,11 +16,7 @@ const GROUPS = [
     'queues failed-jobs deduplication workers schedules locks rate-limits',
   ],
   ['Your stack', 'guide', 'clients react sqlite nest recipes migration'],
-  [
-    'Production',
-    'guide',
-    'hosting replicas processes lifecycle deploying tools',
-  ],
+  ['Production', 'guide', 'hosting replicas processes lifecycle deploying tools'],
   [
     'Operate an application',
     'operate',
