@@ -7,19 +7,22 @@ import { failUnlessStarted, type StartState } from './failUnlessStarted.ts'
 
 /** Creates `node.tools.askMachine`. */
 export function createAskMachine(
-  core: StartState & { readonly steps$: Observable<unknown>; readonly state$: Observable<State> },
+  dispatcher: StartState & {
+    readonly steps$: Observable<unknown>
+    readonly state$: Observable<State>
+  },
   driver: Pick<MachineDriver<unknown, unknown>, 'query' | 'released' | 'reducer'>,
   turnScheduler: SchedulerLike,
 ): NodeTools['askMachine'] {
   const steps$ = new Observable((subscriber) => {
-    failUnlessStarted(core, turnScheduler, (error) => subscriber.error(error))
-    return core.steps$.subscribe(subscriber)
+    failUnlessStarted(dispatcher, turnScheduler, (error) => subscriber.error(error))
+    return dispatcher.steps$.subscribe(subscriber)
   })
   const started$ = steps$.pipe(
     take(1),
     throwIfEmpty(() => new Stopped('none')),
   )
-  const restored$ = core.state$.pipe(
+  const restored$ = dispatcher.state$.pipe(
     filter(({ snapshots }) => snapshots.isStateDropped !== true),
     take(1),
     throwIfEmpty(() => new Stopped('none')),
@@ -29,7 +32,9 @@ export function createAskMachine(
     const answer$ = new Observable((subscriber) => driver.query(query, subscriber))
     return defer(() => {
       if (driver.reducer?.isDropped()) return restored$.pipe(concatMap(() => answer$))
-      return hasDatabase && !core.isStarted ? started$.pipe(concatMap(() => answer$)) : answer$
+      return hasDatabase && !dispatcher.isStarted
+        ? started$.pipe(concatMap(() => answer$))
+        : answer$
     })
   }
 }

@@ -4,14 +4,14 @@ import type { Step } from '../../lib/protocol/turn.ts'
 import { withinHeap } from '../../lib/codec/heap.ts'
 import { memoryOf } from '../../lib/codec/memory.ts'
 import type { Described, Storage, Transport } from '../../lib/types/adapterTypes.ts'
-import type { Core } from './core.ts'
+import type { Dispatcher } from './dispatcher.ts'
 import { emitEach } from '../../lib/support/emitEach.ts'
 import type { ClientCounts, Datagram, NodeTools } from '../../lib/types/toolTypes.ts'
 import type { Work } from '../stop/work.ts'
 
 /** Creates `node.tools`. */
 export const createTools = (
-  core: Pick<Core<never, never>, 'request' | 'steps$' | 'ending$'> & {
+  dispatcher: Pick<Dispatcher<never, never>, 'request' | 'steps$' | 'ending$'> & {
     readonly proposals: { readonly proposing$: Observable<unknown> }
   },
   {
@@ -66,11 +66,11 @@ export const createTools = (
   acknowledge,
   clients: noClients(),
   memoryOf: (bytes) => withinHeap(() => memoryOf(bytes, 0, bytes.length, 'value'), undefined),
-  steps$: core.steps$,
-  proposing$: core.proposals.proposing$.pipe(takeUntil(core.ending$)),
-  send: (to, bytes) => void core.request({ type: 'datagramWanted', to, bytes }),
-  received$: core.steps$.pipe(datagrams, takeUntil(core.ending$)),
-  ending$: core.ending$.pipe(take(1)),
+  steps$: dispatcher.steps$,
+  proposing$: dispatcher.proposals.proposing$.pipe(takeUntil(dispatcher.ending$)),
+  send: (to, bytes) => void dispatcher.request({ type: 'datagramWanted', to, bytes }),
+  received$: dispatcher.steps$.pipe(datagrams, takeUntil(dispatcher.ending$)),
+  ending$: dispatcher.ending$.pipe(take(1)),
   finishWork: (timeout) => work.finish(timeout),
   beforeClose: (end$) => work.beforeClose(end$),
   viewEnd$: work.viewEnd$,

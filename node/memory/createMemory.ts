@@ -36,7 +36,7 @@ export function createMemory(
   options: { readonly machine: object; readonly scheduler?: unknown },
   driver: MachineDriver<never, unknown>,
   { full$, scheduler, notices }: Settings,
-  core: () => { readonly state: State; readonly state$: Observable<State> },
+  dispatcher: () => { readonly state: State; readonly state$: Observable<State> },
 ): Memory {
   const { machine } = options
   // The watch begins before the node has members.
@@ -44,12 +44,12 @@ export function createMemory(
   const gauge = options.scheduler === undefined ? gaugeOfProcess(() => processes) : undefined
   const data = new DataOfMachine(machine, driver)
   const applied = () => {
-    const { snapshots, appliedIndex, catchUp, members } = core().state
+    const { snapshots, appliedIndex, catchUp, members } = dispatcher().state
     if (SHARES_HOST in options) processes = Math.max(1, serversOf(members).length)
     return catchUp === 'done' && snapshots.restoring === undefined ? appliedIndex : undefined
   }
   const holdings = () => {
-    const { log } = core().state
+    const { log } = dispatcher().state
     const entries = { count: log.lastIndex - log.base.index, bytes: bytesAfter(log, 0) }
     return { machine, driver, log: entries }
   }
@@ -73,7 +73,7 @@ export function createMemory(
     return phrase === undefined ? '' : `, and ${phrase}`
   }
   const isFull$ = new BehaviorSubject(false)
-  const declared$ = defer(() => core().state$).pipe(
+  const declared$ = defer(() => dispatcher().state$).pipe(
     map(() => data.declares),
     first(Boolean, false),
   )

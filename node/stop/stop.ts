@@ -23,7 +23,7 @@ import { leaderOf, otherVoters, type State } from '../../lib/protocol/state.ts'
 import type { NoticeLevel } from '../../lib/protocol/storage.ts'
 import type { Millis } from '../../lib/protocol/types.ts'
 import type { ClosableStorage } from './closableStorage.ts'
-import type { Core } from '../calls/core.ts'
+import type { Dispatcher } from '../calls/dispatcher.ts'
 import type { MachineDriver } from '../machines/driver.ts'
 import type { RaftNode, StopOptions } from '../../lib/types/node.ts'
 import type { Reporting } from '../notices/notices.ts'
@@ -37,8 +37,8 @@ const CLOSE_MS = 5_000
 const HAND_OVER_MS = 250
 
 interface StopContext extends Reporting {
-  readonly core: Pick<
-    Core<never, never>,
+  readonly dispatcher: Pick<
+    Dispatcher<never, never>,
     'state' | 'isAwaited' | 'isStarted' | 'isStopped' | 'disconnect' | 'steps$'
   >
   readonly driver: Pick<MachineDriver<never, unknown>, 'released' | 'hasQueries'>
@@ -96,12 +96,12 @@ function stop(
   { timeout, snapshot }: Required<StopOptions>,
   beforeRefusals: () => void,
 ): Observable<never> {
-  const { core, work } = context
+  const { dispatcher, work } = context
   const { scheduler } = node
   const deadline = scheduler.now() + timeout
   // The consumers of the whole cluster pause while a stopping node leads, so long work must not keep the leadership here.
   const handOver$ = timer(HAND_OVER_MS, POLL_MS, scheduler).pipe(
-    filter(() => work.isAwaited && !work.hasCommitInHand && mayTransfer(core)),
+    filter(() => work.isAwaited && !work.hasCommitInHand && mayTransfer(dispatcher)),
     take(1),
     switchMap(() => node.transfer()),
     ignoreElements(),
@@ -117,16 +117,16 @@ function stop(
   )
 }
 
-const mayTransfer = (core: StopContext['core']): boolean =>
-  core.isStarted &&
-  !core.isStopped &&
-  core.state.role.type === 'leader' &&
-  otherVoters(core.state).length > 0
+const mayTransfer = (dispatcher: StopContext['dispatcher']): boolean =>
+  dispatcher.isStarted &&
+  !dispatcher.isStopped &&
+  dispatcher.state.role.type === 'leader' &&
+  otherVoters(dispatcher.state).length > 0
 
 /** Each phase must end by its share of the time, so that one that hangs leaves time for the others. */
 function close(
   node: Stopping,
-  { core, driver, storage, bookmarks, notices, views, admission, work }: StopContext,
+  { dispatcher, driver, storage, bookmarks, notices, views, admission, work }: StopContext,
   options: Required<StopOptions>,
 ): Observable<never> {
   const { scheduler } = node
@@ -151,16 +151,18 @@ function close(
         return EMPTY
       }),
     )
-  const { isStarted } = core
-  const isRunning = (): boolean => isStarted && !core.isStopped
+  const { isStarted } = dispatcher
+  const isRunning = (): boolean => isStarted && !dispatcher.isStopped
   const isBusy = (): boolean =>
-    isRunning() && (core.isAwaited || !admission.waiting.isEmpty || driver.hasQueries?.() === true)
+    isRunning() &&
+    (dispatcher.isAwaited || !admission.waiting.isEmpty || driver.hasQueries?.() === true)
   // When all servers stop, the last one has no quorum even for rxraft's own calls. Each caller gets `Stopped`.
-  const levelForCalls = (): NoticeLevel => (leaderOf(core.state) === undefined ? 'info' : 'warn')
+  const levelForCalls = (): NoticeLevel =>
+    leaderOf(dispatcher.state) === undefined ? 'info' : 'warn'
   const close$ = defer(() => {
     if (isRunning()) work.abandonCalls('it began too late in the shutdown')
     const closeStorage$ = storage.detach()
-    core.disconnect()
+    dispatcher.disconnect()
     // The directory comes last: the next process waits for it, and then needs the port and the database.
     return concat(
       phase('close its database', 0.9, () => (isStarted ? from(driver.released ?? EMPTY) : EMPTY)),
@@ -175,7 +177,7 @@ function close(
       levelForCalls,
     ),
     phase('transfer the leadership', 0.8, () =>
-      mayTransfer(core) ? transfer(node, core.state.config) : EMPTY,
+      mayTransfer(dispatcher) ? transfer(node, dispatcher.state.config) : EMPTY,
     ),
     // A client repeats elsewhere what gets no response.
     phase(
@@ -185,10 +187,14 @@ function close(
       () => 'info',
     ),
     phase('take a snapshot', 0.8, () =>
-      isRunning() && (options.snapshot || core.state.snapshots.isLost) ? node.snapshot() : EMPTY,
+      isRunning() && (options.snapshot || dispatcher.state.snapshots.isLost)
+        ? node.snapshot()
+        : EMPTY,
     ),
     phase('update its live views', 0.83, () => views.catchUp$),
-    phase('note its state', 0.85, () => (isRunning() ? bookmarks.beforeStop(core.steps$) : EMPTY)),
+    phase('note its state', 0.85, () =>
+      isRunning() ? bookmarks.beforeStop(dispatcher.steps$) : EMPTY,
+    ),
     close$,
   )
 }

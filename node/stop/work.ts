@@ -29,7 +29,7 @@ import { captureContext } from '../../lib/support/asyncContext.ts'
 import { MAX_TIMER_MS } from '../../lib/support/deadlines.ts'
 import type { StopTask } from '../../lib/types/node.ts'
 import { isServer, sparingIdleConnections, whenClosed } from './closingServer.ts'
-import type { Core } from '../calls/core.ts'
+import type { Dispatcher } from '../calls/dispatcher.ts'
 import { LongCalls } from '../calls/longCalls.ts'
 import { RunningHandler } from './runningHandler.ts'
 import { titlesOf } from './taskTitles.ts'
@@ -108,12 +108,15 @@ export class Work implements Handlers {
   #handOverBy: Millis = -Infinity
 
   constructor(
-    private readonly core: Pick<Core<never, never>, 'isStarted' | 'isStopped' | 'ending$'>,
+    private readonly dispatcher: Pick<
+      Dispatcher<never, never>,
+      'isStarted' | 'isStopped' | 'ending$'
+    >,
     private readonly notices: Reporting['notices'],
     private readonly scheduler: SchedulerLike,
     private readonly boundary: Pick<Boundary, 'runHandler'>,
   ) {
-    core.ending$.subscribe(() => this.#abort())
+    dispatcher.ending$.subscribe(() => this.#abort())
   }
 
   get isStopping(): boolean {
@@ -177,7 +180,7 @@ export class Work implements Handlers {
       handler.end()
     }
     timer(ABANDONED_MS, this.scheduler)
-      .pipe(takeUntil(merge(handler.ended$.pipe(endWith(true)), this.core.ending$)))
+      .pipe(takeUntil(merge(handler.ended$.pipe(endWith(true)), this.dispatcher.ending$)))
       .subscribe(overdue)
   }
 
@@ -209,11 +212,11 @@ export class Work implements Handlers {
   /** Begins the tasks, and completes when no work is left or the time is up. Without work, that is at once. */
   finish(timeout: Millis): Observable<never> {
     checkStopTimeout(timeout)
-    const { core, scheduler } = this
+    const { dispatcher, scheduler } = this
     return defer(() => {
       if (!this.isStopping) this.#beginAll(timeout)
       this.calls.awaitRunning()
-      if (!this.isAwaited || !core.isStarted || core.isStopped) return EMPTY
+      if (!this.isAwaited || !dispatcher.isStarted || dispatcher.isStopped) return EMPTY
       const abort$ = timer(timeout - Math.min(ABORT_MS, timeout / 10), scheduler).pipe(
         tap(() => this.#onLateTasks()),
       )
@@ -223,7 +226,7 @@ export class Work implements Handlers {
         map(() => this.isAwaited),
         takeWhile(Boolean),
         ignoreElements(),
-        takeUntil(core.ending$),
+        takeUntil(dispatcher.ending$),
       )
     })
   }

@@ -32,8 +32,8 @@ const REPEAT_MS = 250
 /** An attempt that has not ended its process within this time counts as survived, if another consumer or leader waits. */
 const PROOF_MS = 30_000
 
-const deathsOf = ({ core }: Source, attempts: Attempts | undefined): number =>
-  attempts?.terms.filter((term) => term < core.state.term).length ?? 0
+const deathsOf = ({ dispatcher }: Source, attempts: Attempts | undefined): number =>
+  attempts?.terms.filter((term) => term < dispatcher.state.term).length ?? 0
 
 /** The commit at which a consumer is paused. */
 export function pausedAt(source: Source, name: string): Index | undefined {
@@ -54,7 +54,7 @@ export class AttemptLog {
     private readonly source: Source,
     private readonly name: string,
   ) {
-    this.#term = source.core.state.term
+    this.#term = source.dispatcher.state.term
     this.suspicion = new Suspicion(source, name, this.#term)
   }
 
@@ -153,20 +153,25 @@ export class AttemptLog {
 
   /** An orderly stop is no death, however long the handler takes. */
   get #stopping$(): Observable<unknown> {
-    const { core, settings } = this.source
+    const { dispatcher, settings } = this.source
     const mark = { consumer: this.name, survived: [this.#term] }
-    return askUntil(core, { type: 'markWanted', mark }, () => !this.#isOpen, settings.scheduler)
+    return askUntil(
+      dispatcher,
+      { type: 'markWanted', mark },
+      () => !this.#isOpen,
+      settings.scheduler,
+    )
   }
 
   get #reporting$(): Observable<unknown> {
-    const { core, settings } = this.source
+    const { dispatcher, settings } = this.source
     const mark = { consumer: this.name, survived: [this.#term] }
     const report = (): boolean => {
-      const { log, appliedIndex } = core.state
+      const { log, appliedIndex } = dispatcher.state
       const isOpen = this.#isOpen
       // The attempt itself may still be on its way into the log.
       const isFinal = termAt(log, appliedIndex)! > this.#term || appliedIndex === log.lastIndex
-      if (isOpen) core.request({ type: 'markWanted', mark })
+      if (isOpen) dispatcher.request({ type: 'markWanted', mark })
       return isOpen || !isFinal
     }
     return interval(REPEAT_MS, settings.scheduler).pipe(startWith(0), takeWhile(report))

@@ -42,7 +42,7 @@ export function createConsume<C>(source: Source<C>) {
         )
       }
       subscribed.add(name)
-      const subscribedAt = source.core.state.appliedIndex
+      const subscribedAt = source.dispatcher.state.appliedIndex
       const consumer = { ...given, subscribedAt, inContext: captureContext(), isWatched }
       const registered$ =
         given.after === 'now' && given.results === true ? register(source, name) : EMPTY
@@ -52,7 +52,7 @@ export function createConsume<C>(source: Source<C>) {
         source.handlers.whenIdle(name),
         defer(() => work(consumer)),
       )
-      const terms$ = source.core.state$.pipe(
+      const terms$ = source.dispatcher.state$.pipe(
         map(workingTerm),
         distinctUntilChanged(),
         switchMap((term) => (term === undefined ? EMPTY : term$)),

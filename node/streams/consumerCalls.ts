@@ -17,9 +17,9 @@ export const deliverableAfter = (source: Source, position: Index): Index =>
 /** Implements `node.consumerStatus`. */
 export function consumerStatus(source: Source): readonly ConsumerStatus[] {
   // A witness sees no commands, so its consumers seem to be done.
-  if (isStateless(source.core.state)) return []
+  if (isStateless(source.dispatcher.state)) return []
   const { consumers, outbox } = source.driver.facts()
-  const { base } = source.core.state.log
+  const { base } = source.dispatcher.state.log
   return [...consumers.positions].map(([name, position]) => {
     const inLog = Math.max(0, outbox.base - Math.max(position, base.index))
     const status = { name, position, lag: inLog + outbox.countAfter(position) }
@@ -42,11 +42,11 @@ export const resumeConsumer = (
 ): Observable<void> =>
   caughtUp$.pipe(
     concatMap(() => {
-      const { core, driver, settings } = source
+      const { dispatcher, driver, settings } = source
       const { scheduler, proposeTimeout } = settings
       checkResume(source, name, skip)
       const deaths = () => driver.facts().consumers.attempts.get(name)?.terms ?? []
-      const survived = deaths().filter((term) => term < core.state.term)
+      const survived = deaths().filter((term) => term < dispatcher.state.term)
       const mark: Mark =
         skip === undefined ? { consumer: name, survived } : { consumer: name, index: skip }
       const isDone = (): boolean =>
@@ -58,19 +58,21 @@ export const resumeConsumer = (
           throw new Timeout(proposeTimeout, 'unknown')
         }),
       )
-      return askUntil(core, { type: 'markWanted', mark }, isDone, scheduler).pipe(raceWith(late$))
+      return askUntil(dispatcher, { type: 'markWanted', mark }, isDone, scheduler).pipe(
+        raceWith(late$),
+      )
     }),
   )
 
-function checkResume({ core, driver }: Source, name: string, skip = 0): void {
-  if (isStateless(core.state)) throw new NoState(leaderOf(core.state))
+function checkResume({ dispatcher, driver }: Source, name: string, skip = 0): void {
+  if (isStateless(dispatcher.state)) throw new NoState(leaderOf(dispatcher.state))
   const names = [...driver.facts().consumers.positions.keys()]
   if (!names.includes(name)) {
     const expected =
       names.length === 0 ? 'one that has run: none has' : `one of ${names.join(', ')}`
     throw new ConfigError('the name of a consumer', name, expected)
   }
-  const { appliedIndex } = core.state
+  const { appliedIndex } = dispatcher.state
   if (skip > appliedIndex)
     throw new ConfigError(
       'skip',

@@ -86,9 +86,9 @@ class LogFollower<S, C> {
 
   /** Completes when the subscriber has all that is applied by now, or holds up the feed: it may never ask again. */
   whenCaughtUp(): Observable<never> {
-    const { core, settings } = this.source
-    if (!canRead(core, 0)) return EMPTY
-    const { appliedIndex } = core.state
+    const { dispatcher, settings } = this.source
+    if (!canRead(dispatcher, 0)) return EMPTY
+    const { appliedIndex } = dispatcher.state
     let polledAt: Index | undefined
     const lags = (): boolean => {
       // The boundary makes even the fastest loop wait for a turn now and then.
@@ -96,7 +96,7 @@ class LogFollower<S, C> {
         !this.#awaitsSubscriber || (isReader(this.handle) && polledAt !== this.#position)
       polledAt = this.#position
       const isBehind = polledAt < appliedIndex || polledAt === Infinity
-      return isBehind && isMoving && !this.output.closed && canRead(core, 0)
+      return isBehind && isMoving && !this.output.closed && canRead(dispatcher, 0)
     }
     if (!lags()) return EMPTY
     return interval(POLL_MS, settings.scheduler).pipe(takeWhile(lags), ignoreElements())
@@ -107,9 +107,9 @@ class LogFollower<S, C> {
     const { source, options } = this
     if (options.after === undefined) return false
     // The subscriber may have what this server had wrong before its start.
-    if (options.after > 0 && options.after < source.core.state.comparison.repairedBefore)
+    if (options.after > 0 && options.after < source.dispatcher.state.comparison.repairedBefore)
       return false
-    if (options.after <= source.core.state.appliedIndex) return true
+    if (options.after <= source.dispatcher.state.appliedIndex) return true
     const isReached = yield* lastOf(reaches(source, options.after))
     yield* this.#pace.untilApplied(0)
     return isReached
@@ -124,7 +124,7 @@ class LogFollower<S, C> {
     for (const commit of page.commits) {
       if (isRemote(this.handle)) this.#pace.restart()
       if (this.#pace.isPauseDue) yield* this.#pace.pause()
-      if (output.closed || !isReadable(source.core.state)) return
+      if (output.closed || !isReadable(source.dispatcher.state)) return
       if (isRepairedAfter(source, this.#position)) return
       yield* this.#emit(commit)
     }

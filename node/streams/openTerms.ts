@@ -27,7 +27,7 @@ export class OpenTerms {
 
   /** As of the last applied entry. */
   get current(): ReadonlySet<Term> {
-    const { log, appliedIndex } = this.source.core.state
+    const { log, appliedIndex } = this.source.dispatcher.state
     if (appliedIndex <= this.#lastIndex) return this.#open
     if (this.#lastIndex < log.base.index)
       for (let back = UNKNOWN_TERMS - 1; back >= 0; back--) this.#enter(log.base.term - back)

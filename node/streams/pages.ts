@@ -27,8 +27,8 @@ export interface Page<C> {
 }
 
 /** The first position from `position` on after which this server knows all commands, and which of them failed. */
-export function resumableAfter<C>({ core, driver }: Source<C>, position: Index): Index {
-  const { log, appliedIndex } = core.state
+export function resumableAfter<C>({ dispatcher, driver }: Source<C>, position: Index): Index {
+  const { log, appliedIndex } = dispatcher.state
   const { skipped, failed } = driver.facts()
   const base = Math.max(skipped.base, Math.min(failed.base, appliedIndex))
   return firstReadable(log, base, position + 1) - 1
@@ -44,9 +44,9 @@ export class LogPages<C> {
   ) {}
 
   /** Reads applied entries after a position that is resumable. */
-  read(position: Index, last: Index = this.source.core.state.appliedIndex): Page<C> {
+  read(position: Index, last: Index = this.source.dispatcher.state.appliedIndex): Page<C> {
     const { source } = this
-    const { log } = source.core.state
+    const { log } = source.dispatcher.state
     const facts = source.driver.facts()
     const context = this.#contextAt(position)
     const batches = read(log, position + 1, Math.min(last, position + PAGE_ENTRIES), PAGE_BYTES)
@@ -75,7 +75,7 @@ export class LogPages<C> {
   }
 
   #contextAt(position: Index): LogContext {
-    const { log } = this.source.core.state
+    const { log } = this.source.dispatcher.state
     const facts = this.source.driver.facts()
     const index = this.#context?.index ?? -1
     if (index < log.base.index || index > position) this.reset()
@@ -129,7 +129,7 @@ export function readOutbox<C>(
 type Marks = Readonly<Record<'skipped' | 'failed', { has(index: Index): boolean }>>
 
 function commitsOf<C>(
-  { core, settings }: Source<C>,
+  { dispatcher, settings }: Source<C>,
   commands: DecodedCommands<C>,
   batch: Batch,
   { version, stamp }: BatchContext,
@@ -143,7 +143,7 @@ function commitsOf<C>(
     const { index, term, error } = found
     const ok = !failed.has(index)
     if (skipped.has(index) || !(ok || includeFailed)) continue
-    const isReplay = index <= core.state.lastReplayed
+    const isReplay = index <= dispatcher.state.lastReplayed
     const onDemand = commands.onDemandOf(found)
     const command = onDemand ? (undefined as C) : found.command
     const commit = { type: 'commit', index, term, command, ok, isReplay, ...context } as const

@@ -16,9 +16,9 @@ import { sequence, type Sequence } from './sequence.ts'
 import type { Source } from './source.ts'
 
 /** Puts a mark into the log, at the leader. Emits once it is applied. */
-export const proposeMark = <C>({ core, settings }: Source<C>, mark: Mark): Observable<void> =>
+export const proposeMark = <C>({ dispatcher, settings }: Source<C>, mark: Mark): Observable<void> =>
   new Observable<void>((subscriber) =>
-    core.proposals.note(encodeMark(mark), {
+    dispatcher.proposals.note(encodeMark(mark), {
       applied: () => subscriber.next(),
       failed: (error) => subscriber.error(error),
     }),
@@ -93,10 +93,10 @@ export class ConsumerPosition<C> {
 
   /** If this fails, the next consumer repeats some commits. */
   #storeLast(): void {
-    const { core, handlers } = this.source
+    const { dispatcher, handlers } = this.source
     handlers.storing.delete(this.name)
-    if (this.handled <= this.#stored || core.state.role.type !== 'leader') return
-    core.proposals.note(encodeMark({ consumer: this.name, index: this.handled }), {
+    if (this.handled <= this.#stored || dispatcher.state.role.type !== 'leader') return
+    dispatcher.proposals.note(encodeMark({ consumer: this.name, index: this.handled }), {
       applied: noop,
       failed: noop,
     })

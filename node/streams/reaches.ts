@@ -21,26 +21,26 @@ import type { Source } from './source.ts'
  */
 export function reaches<C>(source: Source<C>, index: Index): Observable<boolean> {
   const hasApplied = ({ appliedIndex }: State): boolean => appliedIndex >= index
-  return merge(source.core.state$.pipe(filter(hasApplied)), confirmedState(source)).pipe(
+  return merge(source.dispatcher.state$.pipe(filter(hasApplied)), confirmedState(source)).pipe(
     take(1),
     map(hasApplied),
   )
 }
 
 /** The state in which a linearizable read is ready. */
-function confirmedState<C>({ core, settings }: Source<C>): Observable<State> {
+function confirmedState<C>({ dispatcher, settings }: Source<C>): Observable<State> {
   const read$ = new Observable<void>((subscriber) =>
-    core.quorumReads.submit({
+    dispatcher.quorumReads.submit({
       ready: () => subscriber.next(),
       fail: (error) => subscriber.error(error),
     }),
   ).pipe(retry({ delay: () => timer(settings.heartbeat, settings.scheduler) }))
-  return core.notableState$.pipe(
+  return dispatcher.notableState$.pipe(
     // A read that waits for a leader would hold up `stop`, and take the place of a query.
     map((state) => leaderOf(state) !== undefined),
     distinctUntilChanged(),
     switchMap((hasLeader) => (hasLeader ? read$ : EMPTY)),
     // A step answers its reads before it publishes its state.
-    switchMap(() => core.state$.pipe(skip(1))),
+    switchMap(() => dispatcher.state$.pipe(skip(1))),
   )
 }

@@ -16,6 +16,6 @@ export function* readView<C>(
       map((found) => ('query' in of ? resultView(found) : found)),
     ),
   )
-  if (!source.core.isStopped) yield* pace.untilApplied(view.index)
+  if (!source.dispatcher.isStopped) yield* pace.untilApplied(view.index)
   return isRepairedAfter(source, view.index) ? yield* readView(source, pace, of) : view
 }

@@ -30,7 +30,7 @@ const leadingTerm = ({ role, term }: State): Term | undefined =>
  * wait. It does so without a subscription too, because a silent leader counts as one that may have died.
  */
 export const reportSurvival = (source: Source): Observable<never> =>
-  source.core.notableState$.pipe(
+  source.dispatcher.notableState$.pipe(
     map(leadingTerm),
     distinctUntilChanged(),
     filter((term) => term !== undefined),
@@ -51,8 +51,8 @@ export const reportSurvival = (source: Source): Observable<never> =>
     whileRunning(source),
   )
 
-function endOf({ core, handlers }: Source, term: Term): Observable<'stop' | 'stepDown'> {
-  const stepDown$ = core.notableState$.pipe(
+function endOf({ dispatcher, handlers }: Source, term: Term): Observable<'stop' | 'stepDown'> {
+  const stepDown$ = dispatcher.notableState$.pipe(
     filter((state) => leadingTerm(state) !== term),
     map(() => 'stepDown' as const),
   )
@@ -70,7 +70,7 @@ function wouldCauseSearch({ driver, settings }: Source, position: Index, term: T
 
 /** Asks each leader for the mark, until the log of a later term needs none. No stop waits for it. */
 function report(source: Source, name: string, term: Term): Observable<never> {
-  const { core, driver, settings } = source
+  const { dispatcher, driver, settings } = source
   const terms = new OpenTerms(source, name)
   const isOwed = ({ log, appliedIndex }: State): boolean => {
     const position = driver.facts().consumers.positions.get(name) ?? Infinity
@@ -78,8 +78,8 @@ function report(source: Source, name: string, term: Term): Observable<never> {
     return hasBacklog && terms.current.has(term) && wouldCauseSearch(source, position, term)
   }
   const mark = { consumer: name, survived: [term] }
-  const ask = (): void => void core.request({ type: 'markWanted', mark })
-  return core.state$.pipe(
+  const ask = (): void => void dispatcher.request({ type: 'markWanted', mark })
+  return dispatcher.state$.pipe(
     takeWhile((state) => isOwed(state) || termAt(state.log, state.appliedIndex)! <= term, true),
     map((state) => (isOwed(state) && leaderOf(state) !== undefined ? state.term : undefined)),
     distinctUntilChanged(),

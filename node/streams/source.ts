@@ -15,7 +15,7 @@ import { isStateless } from '../../lib/protocol/additions/cluster/witnesses.ts'
 import { leaderOf, type State } from '../../lib/protocol/state.ts'
 import type { Index, Millis } from '../../lib/protocol/types.ts'
 import type { Codec } from '../../lib/codec.ts'
-import type { Core } from '../calls/core.ts'
+import type { Dispatcher } from '../calls/dispatcher.ts'
 import type { MachineDriver } from '../machines/driver.ts'
 import type { Reporting } from '../notices/notices.ts'
 import type { EngineSettings } from '../../lib/options/settings.ts'
@@ -34,8 +34,8 @@ interface QueuedAttempt {
 
 /** The parts of a node that its streams read. */
 export interface Source<C = unknown> {
-  readonly core: Pick<
-    Core<C, unknown>,
+  readonly dispatcher: Pick<
+    Dispatcher<C, unknown>,
     | 'state'
     | 'failure'
     | 'isStopped'
@@ -47,8 +47,8 @@ export interface Source<C = unknown> {
     | 'appliedIndex'
     | 'heldResults'
   > & {
-    readonly proposals: Pick<Core<C, unknown>['proposals'], 'note'>
-    readonly quorumReads: Pick<Core<C, unknown>['quorumReads'], 'submit'>
+    readonly proposals: Pick<Dispatcher<C, unknown>['proposals'], 'note'>
+    readonly quorumReads: Pick<Dispatcher<C, unknown>['quorumReads'], 'submit'>
   }
   readonly handlers: Handlers
   readonly views: OpenViews
@@ -68,35 +68,44 @@ export interface Source<C = unknown> {
 export const isReadable = (state: State): boolean => isCaughtUp(state) && !isStateless(state)
 
 /** Whether the entry at `index` can be read without a wait. */
-export const canRead = (core: Source['core'], index: Index): boolean =>
-  core.failure === undefined && isReadable(core.state) && core.state.appliedIndex >= index
+export const canRead = (dispatcher: Source['dispatcher'], index: Index): boolean =>
+  dispatcher.failure === undefined &&
+  isReadable(dispatcher.state) &&
+  dispatcher.state.appliedIndex >= index
 
 /** Whether a repair has replaced the state that this server had at `index`. */
-export const isRepairedAfter = ({ core }: Pick<Source, 'core'>, index: Index): boolean =>
-  core.state.comparison.repairedAt > index
+export const isRepairedAfter = (
+  { dispatcher }: Pick<Source, 'dispatcher'>,
+  index: Index,
+): boolean => dispatcher.state.comparison.repairedAt > index
 
 /** Completes when the node stops, and errors when it fails. */
-export const whileRunning = <T>({ core }: Pick<Source, 'core'>): MonoTypeOperatorFunction<T> =>
-  takeUntil(core.notableState$.pipe(ignoreElements(), endWith(undefined)))
+export const whileRunning = <T>({
+  dispatcher,
+}: Pick<Source, 'dispatcher'>): MonoTypeOperatorFunction<T> =>
+  takeUntil(dispatcher.notableState$.pipe(ignoreElements(), endWith(undefined)))
 
 /** A reader pauses after this time, so that heartbeats and messages get their turn. */
 export const MAX_BUSY_MS = 4
 
 /** Makes one reader wait: for the node, and for the event loop. */
 export class Pace {
-  readonly #core: Source['core']
+  readonly #dispatcher: Source['dispatcher']
   readonly #scheduler: SchedulerLike
   #busySince: Millis
 
-  constructor({ core, settings }: Pick<Source, 'core'> & { readonly settings: EngineSettings }) {
-    this.#core = core
+  constructor({
+    dispatcher,
+    settings,
+  }: Pick<Source, 'dispatcher'> & { readonly settings: EngineSettings }) {
+    this.#dispatcher = dispatcher
     this.#scheduler = settings.scheduler
     this.#busySince = settings.scheduler.now()
   }
 
   get isPauseDue(): boolean {
     // The last read of a node that ends would not outlast a pause.
-    return this.#scheduler.now() - this.#busySince >= MAX_BUSY_MS && !this.#core.isStopped
+    return this.#scheduler.now() - this.#busySince >= MAX_BUSY_MS && !this.#dispatcher.isStopped
   }
 
   /** The event loop has had a turn. */
@@ -110,9 +119,9 @@ export class Pace {
   }
 
   *until(holds: (state: State) => boolean): Sequence {
-    if (holds(this.#core.state) && this.isPauseDue) yield* this.pause()
-    if (holds(this.#core.state)) return
-    yield this.#core.state$.pipe(filter(holds), take(1))
+    if (holds(this.#dispatcher.state) && this.isPauseDue) yield* this.pause()
+    if (holds(this.#dispatcher.state)) return
+    yield this.#dispatcher.state$.pipe(filter(holds), take(1))
     this.#busySince = this.#scheduler.now()
   }
 
@@ -121,6 +130,6 @@ export class Pace {
     yield* this.until(
       (state) => isStateless(state) || (isReadable(state) && state.appliedIndex >= index),
     )
-    if (isStateless(this.#core.state)) throw new NoState(leaderOf(this.#core.state))
+    if (isStateless(this.#dispatcher.state)) throw new NoState(leaderOf(this.#dispatcher.state))
   }
 }

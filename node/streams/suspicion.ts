@@ -74,6 +74,9 @@ export class Suspicion {
 
   #close(survived: readonly Term[]): void {
     if (survived.length > 0)
-      this.source.core.request({ type: 'markWanted', mark: { consumer: this.name, survived } })
+      this.source.dispatcher.request({
+        type: 'markWanted',
+        mark: { consumer: this.name, survived },
+      })
   }
 }

@@ -30,14 +30,14 @@ import { askLeader } from './askLeader.ts'
 import { awaitMark } from './markPartVersions.ts'
 import { invalidVersion, refuseUnknownVersion } from './refuseUnknownVersion.ts'
 import { awaitCode, refuseOldCode, voters, whyUncommitted, type Awaited } from './versions.ts'
-import type { Core } from '../calls/core.ts'
+import type { Dispatcher } from '../calls/dispatcher.ts'
 import type { MachineDriver } from '../machines/driver.ts'
 import type { RaftNode } from '../../lib/types/node.ts'
 import type { EngineSettings } from '../../lib/options/settings.ts'
 
 type Driver = Pick<MachineDriver<never, unknown>, 'rehearse' | 'version' | 'facts'>
 type Context<C, R> = CallContext &
-  Pick<Core<C, R>, 'proposals' | 'deadlines' | 'steps$' | 'isStarted'>
+  Pick<Dispatcher<C, R>, 'proposals' | 'deadlines' | 'steps$' | 'isStarted'>
 type Upgrade = Omit<WantedUpgrade, 'after'>
 
 /** Creates `node.upgrade`. */
@@ -45,7 +45,7 @@ export const createUpgrade =
   <C, R>(
     machine: { readonly version?: number },
     driver: Driver,
-    core: Context<C, R>,
+    dispatcher: Context<C, R>,
     { proposeTimeout, scheduler }: EngineSettings,
     readIndex: RaftNode<C, R>['readIndex'],
     awaited: Awaited = voters,
@@ -55,31 +55,34 @@ export const createUpgrade =
       const known = machine.version ?? 0
       const version = wanted ?? known
       if (!Number.isSafeInteger(version) || version < 0) throw invalidVersion(version, known)
-      const asksLeader = (): boolean => core.isStarted && core.state.role.type !== 'leader'
+      const asksLeader = (): boolean =>
+        dispatcher.isStarted && dispatcher.state.role.type !== 'leader'
       // A witness would never learn the result.
-      if (asksLeader() && isStateless(core.state)) throw new NotLeader(leaderOf(core.state))
-      if (version > known) return refuseUnknownVersion(core, version, known, timeout, scheduler)
+      if (asksLeader() && isStateless(dispatcher.state))
+        throw new NotLeader(leaderOf(dispatcher.state))
+      if (version > known)
+        return refuseUnknownVersion(dispatcher, version, known, timeout, scheduler)
       const submit$ = defer(() => {
-        const upgrade = upgradeTo(version, driver, core)
-        if (!asksLeader()) return propose(core, upgrade, timeout)
+        const upgrade = upgradeTo(version, driver, dispatcher)
+        if (!asksLeader()) return propose(dispatcher, upgrade, timeout)
         if (version <= driver.version()) return of(driver.version())
-        return askLeader(core, driver, upgrade, timeout, scheduler)
+        return askLeader(dispatcher, driver, upgrade, timeout, scheduler)
       })
       const upgrade$ = defer(() =>
         concat(
-          wanted === undefined && version <= driver.version() && core.isStarted
-            ? refuseOldCode(core, timeout, scheduler)
+          wanted === undefined && version <= driver.version() && dispatcher.isStarted
+            ? refuseOldCode(dispatcher, timeout, scheduler)
             : EMPTY,
           force || version <= driver.version()
             ? EMPTY
-            : awaitCode(core, awaited, version, timeout, scheduler),
-          rehearse(version, driver, core),
+            : awaitCode(dispatcher, awaited, version, timeout, scheduler),
+          rehearse(version, driver, dispatcher),
           // A long trial can cost the leadership, and would do so again in another call.
           submit$.pipe(
             catchError((error: unknown) =>
               isOfLeaderChange(error) ? submit$ : throwError(() => error),
             ),
-            delayWhen(() => awaitMark(machine, driver, core, scheduler)),
+            delayWhen(() => awaitMark(machine, driver, dispatcher, scheduler)),
           ),
         ),
       )
@@ -102,17 +105,22 @@ function upgradeTo(version: number, driver: Driver, { state }: CallContext): Upg
 }
 
 /** An upgrade with hashes may fail in the log, so it needs no trial. */
-const rehearse = (version: number, driver: Driver, core: CallContext & { isStarted: boolean }) =>
+const rehearse = (
+  version: number,
+  driver: Driver,
+  dispatcher: CallContext & { isStarted: boolean },
+) =>
   new Observable<never>((subscriber) => {
     const done = (): void => subscriber.complete()
-    if (!core.isStarted || upgradeTo(version, driver, core).hashes !== undefined) return done()
+    if (!dispatcher.isStarted || upgradeTo(version, driver, dispatcher).hashes !== undefined)
+      return done()
     driver.rehearse(version, done, (error) => subscriber.error(error))
   })
 
 const UNOBSERVED = { applied: () => undefined, failed: () => undefined }
 
 const propose = <C, R>(
-  core: Context<C, R>,
+  dispatcher: Context<C, R>,
   { version, hashes, needsSeal }: Upgrade,
   timeout: Millis,
 ) =>
@@ -129,10 +137,11 @@ const propose = <C, R>(
     let isCommitted = false
     const committed = (): void => void (isCommitted = true)
     const onDeadline = (): void => {
-      if (!isCommitted) failed(new Timeout(timeout, 'unknown', whyUncommitted(core.state, version)))
+      if (!isCommitted)
+        failed(new Timeout(timeout, 'unknown', whyUncommitted(dispatcher.state, version)))
     }
-    subscriber.add(core.deadlines.set(timeout, { onDeadline }))
+    subscriber.add(dispatcher.deadlines.set(timeout, { onDeadline }))
     // A leader that refuses the seal refuses the upgrade too, because they share a turn.
-    if (needsSeal) core.proposals.note(encodeSeal(1), UNOBSERVED)
-    core.proposals.note(encodeUpgrade(version, hashes), { committed, applied, failed })
+    if (needsSeal) dispatcher.proposals.note(encodeSeal(1), UNOBSERVED)
+    dispatcher.proposals.note(encodeUpgrade(version, hashes), { committed, applied, failed })
   })

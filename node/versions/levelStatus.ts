@@ -12,7 +12,11 @@ import {
   type SchedulerLike,
 } from 'rxjs'
 import { uses } from '../../lib/protocol/additions/behaviours.ts'
-import { correctionsAbove, keptOutBy, type Use } from '../../lib/protocol/additions/levels/corrections.ts'
+import {
+  correctionsAbove,
+  keptOutBy,
+  type Use,
+} from '../../lib/protocol/additions/levels/corrections.ts'
 import type { Event } from '../../lib/protocol/events.ts'
 import { LATEST_LEVEL } from '../../lib/protocol/additions/levels/levels.ts'
 import { fullMembers } from '../../lib/protocol/members.ts'
@@ -21,7 +25,7 @@ import { peerOf, type State } from '../../lib/protocol/state.ts'
 import type { Step } from '../../lib/protocol/turn.ts'
 import { isStateless } from '../../lib/protocol/additions/cluster/witnesses.ts'
 import type { DueSeal, Status } from '../../lib/types/node.ts'
-import type { Core } from '../calls/core.ts'
+import type { Dispatcher } from '../calls/dispatcher.ts'
 
 type Fields = Pick<Status, 'level' | 'seal'>
 
@@ -69,7 +73,7 @@ export class LevelStatus {
 
   /** Creates `node.tools.reportUse`. */
   follow(
-    { state$, ending$ }: Pick<Core<never, never>, 'state$' | 'ending$'>,
+    { state$, ending$ }: Pick<Dispatcher<never, never>, 'state$' | 'ending$'>,
     use: Use,
     isUsed$: Observable<boolean>,
   ): void {

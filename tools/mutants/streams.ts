@@ -51,7 +51,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
     defect: 'A reset names the entry that the node has reported, though the machine is further.',
     file: `${STREAMS}/readView.ts`,
     find: 'yield* pace.untilApplied(view.index)',
-    replace: 'Object.assign(view, { index: source.core.state.appliedIndex })',
+    replace: 'Object.assign(view, { index: source.dispatcher.state.appliedIndex })',
   },
   {
     name: 'view-of-the-replay',

@@ -27,8 +27,8 @@ import { SpaceCheck, type SpaceContext } from './spaceCheck.ts'
 import { WaitingCommands, type WaitingLimits } from './waitingCommands.ts'
 
 interface AdmissionContext<C> extends Pick<RaftNode<never, never>, 'readIndex'> {
-  readonly core: StartState &
-    SpaceContext['core'] & {
+  readonly dispatcher: StartState &
+    SpaceContext['dispatcher'] & {
       readonly deadlines: Deadlines
       readonly steps$: Observable<unknown>
       readonly drain$: Observable<void>
@@ -65,7 +65,7 @@ export class Admission<C> {
     const { growth, commandRules } = machine
     if (growth !== undefined || commandRules === 'unknown' || context.memory.data.declares)
       this.#space = new SpaceCheck(context)
-    context.core.ending$.subscribe(() => this.waiting.stop(context.core.failure))
+    context.dispatcher.ending$.subscribe(() => this.waiting.stop(context.dispatcher.failure))
   }
 
   /** Returns the command for the log, unless it must wait or is refused. Never throws. */
@@ -116,7 +116,9 @@ export class Admission<C> {
     const rules = this.machine.commandRules
     if (rules === undefined) return command
     if (rules === 'unknown') {
-      const open$ = this.context.core.steps$.pipe(first(() => this.machine.commandRules !== rules))
+      const open$ = this.context.dispatcher.steps$.pipe(
+        first(() => this.machine.commandRules !== rules),
+      )
       return this.#checkAfter(open$, command, passage)
     }
     // In the log, the command of a late part would reach the main part, as it does on servers without the new one.
@@ -130,7 +132,7 @@ export class Admission<C> {
     if (!isPending(valid)) return this.#inForce(rule, valid, passage)
     const { schemaTimeout = Infinity } = passage
     return new Delayed(
-      withDeadline(from(valid), this.context.core.deadlines, schemaTimeout).pipe(
+      withDeadline(from(valid), this.context.dispatcher.deadlines, schemaTimeout).pipe(
         catchError((error: unknown) => throwError(() => refusalOfSchema(rule, error, passage))),
         concatMap((answer) => asStream(this.#inForce(rule, this.#copy(answer, passage), passage))),
       ),
@@ -139,18 +141,18 @@ export class Admission<C> {
 
   /** The refusal is retryable, because it ends with the deploy. */
   #checkPeers(checked: C | Delayed<C>, passage: Passage<C>, awaitsLeader: boolean): C | Delayed<C> {
-    const { core, driver } = this.context
+    const { dispatcher, driver } = this.context
     if (checked instanceof Delayed) {
       const again = (command: C) => asStream(this.#checkPeers(command, passage, awaitsLeader))
       return new Delayed(checked.command$.pipe(concatMap(again)))
     }
     if (this.machine.commandRules === undefined) return checked
-    if (mustWait(core.state, awaitsLeader)) {
+    if (mustWait(dispatcher.state, awaitsLeader)) {
       const copy = this.#copy(checked, passage)
-      const known$ = core.steps$.pipe(first(() => !mustWait(core.state, awaitsLeader)))
+      const known$ = dispatcher.steps$.pipe(first(() => !mustWait(dispatcher.state, awaitsLeader)))
       return this.#checkPeers(new Delayed(known$.pipe(map(() => copy))), passage, awaitsLeader)
     }
-    for (const { id, list, version } of core.state.comparison.lists.others) {
+    for (const { id, list, version } of dispatcher.state.comparison.lists.others) {
       // Older code stops at the upgrade, before it gets the command.
       const lack = version >= driver.version() && findLack(list, checked, driver.version())
       if (!lack) continue
@@ -195,18 +197,18 @@ export class Admission<C> {
 
   /** The refusal is retryable, because coordination calls its part until the upgrade has come. */
   #awaitPart([name, since]: readonly [string, number]): Observable<void> {
-    const { core, settings } = this.context
+    const { dispatcher, settings } = this.context
     return new Observable((subscriber) => {
-      failUnlessStarted(core, settings.turnScheduler, (error) => subscriber.error(error))
+      failUnlessStarted(dispatcher, settings.turnScheduler, (error) => subscriber.error(error))
       return this.#awaitVersion(`part "${name}"`, since, true).subscribe(subscriber)
     })
   }
 
   /** This server may be behind, so only a read shows that a version is not in force. */
   #awaitVersion(what: string, since: number, retryable: boolean): Observable<void> {
-    const { core, driver, readIndex } = this.context
+    const { dispatcher, driver, readIndex } = this.context
     const delay = (error: unknown) =>
-      codeOf(error) === 'overloaded' ? core.drain$ : throwError(() => error)
+      codeOf(error) === 'overloaded' ? dispatcher.drain$ : throwError(() => error)
     return readIndex({ timeout: Infinity }).pipe(
       retry({ delay }),
       map(() => {

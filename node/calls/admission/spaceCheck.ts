@@ -23,7 +23,7 @@ import { LAST, type MemoryWatch } from '../../memory/memoryWatch.ts'
 import { whyRefused } from '../../memory/wording.ts'
 
 export interface SpaceContext {
-  readonly core: {
+  readonly dispatcher: {
     readonly state: State
     readonly state$: Observable<State>
     readonly ending$: Observable<void>
@@ -64,7 +64,7 @@ export class SpaceCheck {
 
   /** Returns `undefined` if the command may go on, or else a signal after which to ask again. Throws `NoSpace`. */
   check(command: unknown): Observable<unknown> | undefined {
-    const { core, memory } = this.context
+    const { dispatcher, memory } = this.context
     const { data, watch } = memory
     const declared = data.declaredBy(command)
     const bytes = declared || data.addedBy(command)
@@ -74,8 +74,8 @@ export class SpaceCheck {
     const full = rooms.find(({ shortage }) => shortage && (declared > 0 || shortage !== 'reported'))
     if (full !== undefined) {
       // Only its state tells whether a schedule or a value is new.
-      if (declared === 0 && !answersStaleReads(core.state))
-        return this.#unlessStopped(core.state$.pipe(first(answersStaleReads)))
+      if (declared === 0 && !answersStaleReads(dispatcher.state))
+        return this.#unlessStopped(dispatcher.state$.pipe(first(answersStaleReads)))
       throw this.#refusal(full.server, full.shortage!)
     }
     if (watch === undefined) return undefined
@@ -96,8 +96,8 @@ export class SpaceCheck {
 
   /** This server knows about itself before its own report is in its state. */
   #rooms(): readonly Room[] {
-    const { core, memory, settings } = this.context
-    const { state } = core
+    const { dispatcher, memory, settings } = this.context
+    const { state } = dispatcher
     const rooms = state.rooms.length === 0 ? NONE : roomsOfVoters(state, settings.scheduler.now())
     const own = memory.watch?.latest
     const shortage = own?.isFull === true ? own.kind : state.isFull && 'reported'
@@ -109,15 +109,15 @@ export class SpaceCheck {
   }
 
   #unlessStopped(signal$: Observable<unknown>): Observable<unknown> {
-    const { core } = this.context
+    const { dispatcher } = this.context
     return signal$.pipe(
-      takeUntil(core.ending$),
-      throwIfEmpty(() => new Stopped('none', core.failure)),
+      takeUntil(dispatcher.ending$),
+      throwIfEmpty(() => new Stopped('none', dispatcher.failure)),
     )
   }
 
   #measure(watch: Watch, bytes: number): Observable<unknown> {
-    const { core } = this.context
+    const { dispatcher } = this.context
     return this.#settled().pipe(
       concatMap(() => this.#peersMeasured()),
       concatMap(() => watch.measure(bytes)),
@@ -125,7 +125,7 @@ export class SpaceCheck {
         const { used, size, kind } = reading
         this.#declared.learn(reading)
         if (bytes > LEAST_CREDIT && used + bytes > LAST * size)
-          throw this.#refusal(core.state.config.id, kind, bytes)
+          throw this.#refusal(dispatcher.state.config.id, kind, bytes)
         this.#charged = 0
         this.#isMeasured = true
       }),
@@ -134,24 +134,24 @@ export class SpaceCheck {
 
   /** Emits once the commands that have passed are applied. Callers get their results after the step, hence the delay. */
   #settled(): Observable<unknown> {
-    const { core, settings } = this.context
-    return core.state$.pipe(
+    const { dispatcher, settings } = this.context
+    return dispatcher.state$.pipe(
       auditTime(0, settings.scheduler),
       startWith(0),
-      first(() => !core.hasCommands),
+      first(() => !dispatcher.hasCommands),
     )
   }
 
   #peersMeasured(): Observable<unknown> {
-    const { core, settings } = this.context
+    const { dispatcher, settings } = this.context
     return defer(() => {
-      const { appliedIndex, config } = core.state
+      const { appliedIndex, config } = dispatcher.state
       const isKnown = ({ server, applied, free, shortage }: Room): boolean =>
         server === config.id ||
         shortage !== undefined ||
         applied >= appliedIndex ||
         creditOf(free) > 2 * this.#charged
-      const known$ = core.state$.pipe(first(() => this.#rooms().every(isKnown)))
+      const known$ = dispatcher.state$.pipe(first(() => this.#rooms().every(isKnown)))
       const isAtRisk = this.#rooms().some((it) => !isKnown(it) && it.free < NEARLY_FULL.bytes)
       return race(known$, timer(isAtRisk ? NEARLY_FULL.wait : PEER_WAIT, settings.scheduler))
     })

@@ -22,7 +22,7 @@ interface SubmitContext<C, R> {
 
 /** Creates `node.submit`. If this server has applied the request already, the observer gets the result at once. */
 export function createSubmit<C, R>(
-  core: SubmitContext<C, R>,
+  dispatcher: SubmitContext<C, R>,
   admission: Admission<C>,
   find: (request: RequestHeader) => CommandResult | undefined,
   schemaTimeout: Millis,
@@ -38,8 +38,8 @@ export function createSubmit<C, R>(
     bytes?: Uint8Array,
   ): Attempt | undefined {
     if (order !== undefined) return order.submit(command, to, bytes, id)
-    if (id === undefined) core.proposals.submit(command, to, bytes)
-    else core.proposals.request(command, id, to, bytes)
+    if (id === undefined) dispatcher.proposals.submit(command, to, bytes)
+    else dispatcher.proposals.request(command, id, to, bytes)
     return undefined
   }
   function sendLater(command$: Observable<C>, to: SubmitObserver<R>, order: Order, id: Id): void {
@@ -53,7 +53,7 @@ export function createSubmit<C, R>(
       }
       if (to.closed === true) return
       // Later commands may have been refused by now, so a refusal of this one would break the order.
-      const wait = (): void => admission.waiting.holdFirst(core.drain$, () => next(command))
+      const wait = (): void => admission.waiting.holdFirst(dispatcher.drain$, () => next(command))
       const attempt = send(command, exceptOverloaded(to, wait), order, id)
       if (attempt !== undefined) noteAttempt(to, attempt)
     }
@@ -61,8 +61,8 @@ export function createSubmit<C, R>(
   }
   function orderOf(options: (SubmitOptions & Relaying) | undefined): Order {
     if (options?.ordered !== true) return undefined
-    if (options[RELAYED] === true) return core.relayed
-    return options.forward === true ? core.forwarded : core.ordered
+    if (options[RELAYED] === true) return dispatcher.relayed
+    return options.forward === true ? dispatcher.forwarded : dispatcher.ordered
   }
   return (command, observer, options) => {
     const { request, encoded } = options ?? {}

@@ -130,7 +130,7 @@ export class QueryReader extends Reader {
 
   fail(error: unknown): void {
     // The subscribers of a node that has stopped are about to complete.
-    const isEnd = error instanceof Stopped && this.queries.queue.source.core.isStopped
+    const isEnd = error instanceof Stopped && this.queries.queue.source.dispatcher.isStopped
     if (this.#isShared) this.queries.readers.delete(this.key)
     if (!isEnd) for (const { subscriber } of this.#recipients) subscriber.error(error)
     this.#close()
@@ -154,7 +154,7 @@ export class QueryReader extends Reader {
   /** An answer that comes later continues the work of the queue, in the context of the node. */
   #ask(use: (tracked: Tracked) => void, fail: (error: unknown) => void): void {
     const { queue } = this.queries
-    const { core, driver } = queue.source
+    const { dispatcher, driver } = queue.source
     let isLate = false
     const attempt = (work: () => void): void => {
       try {
@@ -164,7 +164,7 @@ export class QueryReader extends Reader {
       }
     }
     const settle = (work: () => void): void =>
-      isLate ? core.inContext(() => (attempt(work), queue.work()), undefined) : attempt(work)
+      isLate ? dispatcher.inContext(() => (attempt(work), queue.work()), undefined) : attempt(work)
     attempt(() =>
       driver.track(this.query, {
         next: (tracked) => settle(() => use(tracked)),

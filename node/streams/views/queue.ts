@@ -106,7 +106,7 @@ export class ViewQueue {
   get mayLag(): boolean {
     if (this.#pause !== undefined) return true
     const mayPause = this.#takesTime && this.#readers.size > this.minRuns
-    return mayPause && (this.#view?.index ?? -1) < this.source.core.appliedIndex
+    return mayPause && (this.#view?.index ?? -1) < this.source.dispatcher.appliedIndex
   }
 
   /** Returns a test of whether the readers that are due by now have run, or cannot. Later ones do not count. */
@@ -127,13 +127,13 @@ export class ViewQueue {
 
   /** The application gets a first result at once, if its machine has one. The reader of a client, which `mayWait`, takes its turn. */
   add(reader: Reader, mayWait = false): void {
-    const { core, settings } = this.source
+    const { dispatcher, settings } = this.source
     const start = settings.scheduler.now()
     reader.rank = this.#rank++
     this.#readers.add(reader)
     const view = this.refresh()
     if (view !== undefined && !mayWait && this.#running.size < MAX_RUNNING)
-      core.inContext(() => this.#run(reader, view), undefined)
+      dispatcher.inContext(() => this.#run(reader, view), undefined)
     else {
       this.wake(reader)
       if (view !== undefined) this.#start ??= this.#later(0, () => (this.#start = undefined))
@@ -188,9 +188,9 @@ export class ViewQueue {
 
   /** Wakes the readers that the latest changes affect. Returns the view for a run, or `undefined` if none may be shown now. */
   refresh(): View | undefined {
-    const { core } = this.source
+    const { dispatcher } = this.source
     if (this.#readers.size === 0) return void (this.#era = [])
-    if (!canRead(core, 0)) return void this.#suspend()
+    if (!canRead(dispatcher, 0)) return void this.#suspend()
     const next = (this.#nextView ??= this.viewsOf(this.source))(this.#view)
     if (next !== undefined) this.#advance(next)
     return this.#view && !isRepairedAfter(this.source, this.#view.index) ? this.#view : undefined
@@ -205,9 +205,14 @@ export class ViewQueue {
 
   /** No view may be shown. Where a restore drops the old state, nothing here may keep that alive. */
   #suspend(): void {
-    const { core } = this.source
+    const { dispatcher } = this.source
     this.#era = []
-    if (this.#nextView === undefined || core.failure || !core.state.snapshots.isStateDropped) return
+    if (
+      this.#nextView === undefined ||
+      dispatcher.failure ||
+      !dispatcher.state.snapshots.isStateDropped
+    )
+      return
     this.#wakeInOrder([...this.#readers])
     for (const reader of this.#readers) reader.forgetState()
     this.#forgetViews()
@@ -220,9 +225,9 @@ export class ViewQueue {
   }
 
   #advance(view: View): void {
-    const { core, driver } = this.source
+    const { dispatcher, driver } = this.source
     // A restore replaces the facts.
-    const era = [driver.facts(), driver.version(), core.state.comparison.repairedAt]
+    const era = [driver.facts(), driver.version(), dispatcher.state.comparison.repairedAt]
     const isNewEra = era.some((mark, i) => mark !== this.#era[i])
     if (isNewEra) this.#era = era
     else if (view.index === this.#view?.index && Object.is(view.state, this.#view.state)) return
@@ -303,9 +308,9 @@ export class ViewQueue {
   }
 
   #later(ms: Millis, prepare: () => void): Subscription {
-    const { core, settings } = this.source
+    const { dispatcher, settings } = this.source
     const work = (): void => (prepare(), this.work())
-    return settings.scheduler.schedule(() => core.inContext(work, undefined), ms)
+    return settings.scheduler.schedule(() => dispatcher.inContext(work, undefined), ms)
   }
 
   #resume(): void {
@@ -333,19 +338,21 @@ export class ViewQueue {
 
   /** Completes when every subscriber has what this server has applied by now. Most machines answer at once. */
   #catchUp(): Observable<unknown> {
-    const { core } = this.source
-    if (this.#readers.size === 0 || !canRead(core, 0)) return EMPTY
-    const { appliedIndex } = core.state
+    const { dispatcher } = this.source
+    if (this.#readers.size === 0 || !canRead(dispatcher, 0)) return EMPTY
+    const { appliedIndex } = dispatcher.state
     this.#catchUps++
     this.#resume()
     for (const reader of this.#resting.keys()) this.wake(reader)
     const view = this.refresh()
     this.#wakeOverdue()
     // Also within a slice, whose subscriber ends the node.
-    if (view !== undefined) core.inContext(() => this.#slice(view), undefined)
+    if (view !== undefined) dispatcher.inContext(() => this.#slice(view), undefined)
     return this.#worked$.pipe(
       startWith(undefined),
-      first(() => this.#readers.size === 0 || !canRead(core, 0) || !this.#lacks(appliedIndex)),
+      first(
+        () => this.#readers.size === 0 || !canRead(dispatcher, 0) || !this.#lacks(appliedIndex),
+      ),
       finalize(() => this.#catchUps--),
     )
   }

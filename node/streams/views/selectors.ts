@@ -21,13 +21,13 @@ export function createSelect<S>(
   source: Source,
   slowViews: SlowViews,
 ): MachineStreams<S, never, never, never>['select'] {
-  const { core, driver } = source
+  const { dispatcher, driver } = source
   let queue: ViewQueue | undefined
   return <T>(selector: (state: S) => T, isEqual?: (a: T, b: T) => boolean) =>
     new Observable<T>((subscriber) => {
       if (queue === undefined) {
         queue = new ViewQueue(source, slowViews, reportedViews, PROMPT_SELECTORS)
-        core.heldResults.waitFor(queue)
+        dispatcher.heldResults.waitFor(queue)
       }
       if (!queue.admit(subscriber)) return
       if (driver.reducer === undefined)
@@ -36,7 +36,7 @@ export function createSelect<S>(
           'durable',
           'a reducer for select() and state$: use liveQuery(query) instead',
         )
-      const first = Math.min(driver.reducer.view().index, core.state.appliedIndex + 1)
+      const first = Math.min(driver.reducer.view().index, dispatcher.state.appliedIndex + 1)
       const isSame = typeof isEqual === 'function' ? isEqual : Object.is
       const reader = new SelectorReader(queue, subscriber, selector as Selector<T>, isSame, first)
       subscriber.add(() => queue!.delete(reader))

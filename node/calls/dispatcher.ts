@@ -43,7 +43,7 @@ type AdminEvent =
  * Connects the engine with its callers: sends their calls into it as events, and gives each step to the streams of the
  * node and to all calls that wait for a result. When the engine ends, they all end.
  */
-export class Core<C, R> {
+export class Dispatcher<C, R> {
   readonly #events$ = new Subject<Event>()
   readonly #steps = new Broadcast<Step>()
   readonly #states = new Broadcast<State>()
