@@ -24,14 +24,14 @@ export const restrictedImports = {
     schema: [
       {
         type: 'object',
-        properties: { allow: list, allowTypes: list, refuse: list },
+        properties: { allow: list, allowTypes: list, refuse: list, except: list },
         additionalProperties: false,
       },
     ],
     messages: { refused: 'This layer must not import {{kind}} from {{from}}.' },
   },
   create(context) {
-    const [{ allow, allowTypes = [], refuse = [] }] = context.options
+    const [{ allow, allowTypes = [], refuse = [], except = [] }] = context.options
     const path = relative(import.meta.dirname, context.filename).replaceAll('\\', '/')
     const check = (node, isType) => {
       if (!node) return
@@ -39,7 +39,8 @@ export const restrictedImports = {
       const name = isFile(from) ? `./${posix.join(posix.dirname(path), from)}` : from
       const isAllowed = matches(allow, name) || (isType && matches(allowTypes, name))
       const isPrivate = name.startsWith('rxraft') && !PUBLIC.test(name)
-      if (isAllowed && !isPrivate && !matches(refuse, name)) return
+      const isRefused = matches(refuse, name) && !matches(except, name)
+      if (isAllowed && !isPrivate && !isRefused) return
       const data = { kind: isType ? 'types' : 'values', from }
       context.report({ node, messageId: 'refused', data })
     }

@@ -55,9 +55,20 @@ const CLIENT_VALUES = [
 ]
 
 /** The folders of `lib/protocol/` that can wait, and the only files of the protocol and the loop that import them. */
-export const FEATURES = ['clock', 'comparison', 'leadership', 'membership', 'requests', 'snapshots']
-export const PLUGS = ['step.ts', 'receiveNote.ts', 'endTurn.ts']
+const FEATURES = ['clock', 'comparison', 'leadership', 'membership', 'requests', 'snapshots']
+export const PLUGS = ['step.ts', 'additions/notes/receiveNote.ts', 'endTurn.ts']
 const IN_FEATURES = FEATURES.map((feature) => `./lib/protocol/${feature}/*`)
+
+/** `holds.ts` reads the data of the comparison. The other files declare the state, events, notes and errors that contain it. */
+const WITH_COMPARISON_DATA = [
+  ...['holds.ts', 'state.ts', 'events.ts', 'errors/machineErrors.ts'],
+  ...['additions/notes/notes.ts', 'additions/notes/reports.ts'],
+].map((file) => `lib/protocol/${file}`)
+
+const COMPARISON_STATE = {
+  selector: `:matches(MemberExpression > .property, Property > .key)[name=/^(comparison|heldResults)$/]`,
+  message: 'Ask lib/protocol/holds.ts, or call lib/protocol/comparison/hooks.ts.',
+}
 
 /** The layers of `node/`, from the top down. None imports from one above it. */
 const NODE = [
@@ -160,7 +171,7 @@ const SWITCHES = {
   message: 'Use a row of lib/protocol/additions/behaviours.ts.',
 }
 
-function without(paths, names) {
+function without(paths, names, ...syntax) {
   const globals = names.filter((name) => name !== 'Math.random')
   const random = names.includes('Math.random') && { object: 'Math', property: 'random' }
   // `no-restricted-globals` sees neither types, nor the same names from `node:timers`.
@@ -173,7 +184,7 @@ function without(paths, names) {
     rules: {
       'no-restricted-globals': ['error', ...globals],
       'no-restricted-properties': random ? ['error', random] : 'off',
-      'no-restricted-syntax': ['error', ...banned, SWITCHES, ...others],
+      'no-restricted-syntax': ['error', ...banned, SWITCHES, ...others, ...syntax],
     },
   }
 }
@@ -193,7 +204,13 @@ export const layers = [
       ...PLUGS.map((file) => `lib/protocol/${file}`),
     ],
     ['./lib/protocol/*.ts'],
+    { refuse: ['./lib/protocol/comparison/*'], except: ['./lib/protocol/comparison/hooks.ts'] },
   ),
+  imports(['lib/protocol/comparison/'], ['./lib/protocol/*.ts']),
+  imports(WITH_COMPARISON_DATA, ['./lib/protocol/*.ts'], {
+    refuse: IN_FEATURES,
+    except: ['./lib/protocol/comparison/state/*'],
+  }),
   imports(['operators/'], [...RX, './lib/*', './operators/*']),
   imports(['operators/engine/'], [...RX, './lib/*', './operators/*'], { refuse: IN_FEATURES }),
   imports(['node/'], [...RX, ...BASE]),
@@ -310,4 +327,8 @@ export const layers = [
     },
   },
   without(['lib/protocol/', 'extensions/replica/rules/'], IMPURE),
+  {
+    ...without(['lib/protocol/'], IMPURE, COMPARISON_STATE),
+    ignores: ['lib/protocol/comparison/**', 'lib/protocol/{holds,state}.ts'],
+  },
 ]

@@ -20,7 +20,7 @@ import type { Index, Members, NodeId } from '../lib/protocol/types.ts'
 import { emitEach } from '../lib/support/emitEach.ts'
 import type { Applied, Leader, RoleStatus, Status, Trace } from '../lib/types/node.ts'
 import type { Fingerprint } from '../lib/protocol/events.ts'
-import { isCaughtUp, isReady } from '../lib/protocol/reads.ts'
+import { isCaughtUp, isReady } from '../lib/protocol/additions/health/readiness.ts'
 
 // The streams of a node, as operators on its states or steps.
 

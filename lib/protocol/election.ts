@@ -5,7 +5,6 @@ import { isStateless } from './additions/cluster/witnesses.ts'
 import type { RequestVote, Vote } from './messages.ts'
 import { isQuorum } from './quorum.ts'
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './roles.ts'
-import { asksBeforeBootstrap } from './additions/levels/seal.ts'
 import {
   isStalled,
   leaderOf,
@@ -16,7 +15,7 @@ import {
   type State,
   type Votes,
 } from './state.ts'
-import { send, sendAfterSave, setTermAndVote, update, updatePeer, type Turn } from './turn.ts'
+import { send, sendAfterSave, setTermAndVote, update, type Turn } from './turn.ts'
 import type { Millis, NodeId, Term } from './types.ts'
 
 /** The leader was silent for an election timeout. This server campaigns (§5.2), after a round of pre-votes (thesis §9.6). */
@@ -66,11 +65,7 @@ export function requestVote(turn: Turn, from: NodeId, request: RequestVote): Tur
 }
 
 /** Another server answers this server's request for a vote, or its own vote is on disk. */
-export function countVote(before: Turn, from: NodeId, vote: Vote): Turn {
-  // The first leader tells a silent release from an absent member by this record (`seal.ts`).
-  const isNoted =
-    vote.granted && from !== before.state.config.id && asksBeforeBootstrap(before.state)
-  const turn = isNoted ? updatePeer(before, from, {}) : before
+export function countVote(turn: Turn, from: NodeId, vote: Vote): Turn {
   const { role, term } = turn.state
   switch (role.type) {
     case 'precandidate': {

@@ -1,5 +1,5 @@
 import type { Resource } from './errors/lackOf.ts'
-import { NO_COMPARISON, UNKNOWN_PEER, type Comparison, type Peer } from './comparison/state/comparison.ts'
+import { NO_COMPARISON, type Comparison } from './comparison/state/comparison.ts'
 import type { AppliedEvent, Fingerprint, ProposeEvent } from './events.ts'
 import { emptyLog, type Log } from './log.ts'
 import { hasVote, serversOf } from './members.ts'
@@ -58,7 +58,7 @@ export interface State extends Ballot {
   readonly forwarding: Forwarding
   readonly fingerprints: Fingerprints
   readonly comparison: Comparison
-  /** Results that wait for the save with this number (`results.ts`), oldest first. */
+  /** Results that wait for the save with this number (`comparison/heldResults.ts`), oldest first. */
   readonly heldResults: readonly { readonly sequence: number; readonly event: AppliedEvent }[]
   /** The application says that this server is short of memory or of disk space. */
   readonly isFull: boolean
@@ -452,13 +452,11 @@ export function patchState(state: State, change: Change): State {
   for (key in change) {
     const value = change[key]
     if (value === undefined) continue
-    next[key] = isGroup(key) ? { ...state[key], ...(value as object) } : value
+    next[key] = GROUPS.has(key) ? { ...state[key as Group], ...(value as object) } : value
   }
   if (next.configurations !== state.configurations) next.members = change.configurations!.at(-1)
   return next as State
 }
-
-const isGroup = (key: string): key is Group => GROUPS.has(key)
 
 const copyState = (state: State): State => ({
   config: state.config,
@@ -564,6 +562,3 @@ export function fullServers({ isFull, role, config, rooms }: State): readonly No
     if (shortage !== undefined && !full.includes(server)) full.push(server)
   return full
 }
-
-export const peerOf = ({ comparison }: State, id: NodeId): Peer =>
-  comparison.peers.get(id) ?? UNKNOWN_PEER

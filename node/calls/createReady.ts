@@ -1,11 +1,12 @@
 import { filter, take, type Observable, type SchedulerLike } from 'rxjs'
 import { fullVoters } from '../../lib/protocol/members.ts'
 import { Stopped } from '../../lib/protocol/errors.ts'
-import { leaderOf, peerOf, type State } from '../../lib/protocol/state.ts'
+import { leaderOf, type State } from '../../lib/protocol/state.ts'
+import { peerOf } from '../../lib/protocol/comparison/peers.ts'
 import { checkSignal } from '../../lib/support/abortSignals.ts'
 import { failUnlessStarted, type StartState } from './failUnlessStarted.ts'
 import type { RaftNode } from '../../lib/types/node.ts'
-import { isReady } from '../../lib/protocol/reads.ts'
+import { isReady } from '../../lib/protocol/additions/health/readiness.ts'
 
 /** The others have confirmed a difference from before the start. The program must go on, to call `repair`. */
 function awaitsRepair(state: State): boolean {

@@ -10,7 +10,7 @@ import {
   TransferFailed,
 } from '../../lib/protocol/errors.ts'
 import type { ComparisonEvent, Event } from '../../lib/protocol/events.ts'
-import { answersStaleReads } from '../../lib/protocol/reads.ts'
+import { answersStaleReads } from '../../lib/protocol/additions/health/readiness.ts'
 import { isRoutine } from '../../lib/protocol/additions/shortcuts/routine.ts'
 import type { Session } from '../../lib/protocol/requests/sessions.ts'
 import { initialState, leaderOf, type State } from '../../lib/protocol/state.ts'

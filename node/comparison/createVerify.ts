@@ -2,7 +2,11 @@ import { defer, filter, map, merge, subscribeOn, take } from 'rxjs'
 import { hashAt } from '../../lib/protocol/comparison/compare.ts'
 import { fullMembers } from '../../lib/protocol/members.ts'
 import { UNHASHED } from '../../lib/protocol/comparison/state/comparison.ts'
-import { findMismatch, type StateHash, type Manifest } from '../../lib/protocol/comparison/state/manifest.ts'
+import {
+  findMismatch,
+  type StateHash,
+  type Manifest,
+} from '../../lib/protocol/comparison/state/manifest.ts'
 import { NoState, Timeout } from '../../lib/protocol/errors.ts'
 import { isStateless } from '../../lib/protocol/additions/cluster/witnesses.ts'
 import { leaderOf, type State } from '../../lib/protocol/state.ts'

@@ -23,7 +23,7 @@ import type { Handlers } from '../stop/work.ts'
 import type { Hiding } from '../../lib/support/hiddenParts.ts'
 import type { OpenViews } from './openViews.ts'
 import type { Sequence } from './sequence.ts'
-import { isCaughtUp } from '../../lib/protocol/reads.ts'
+import { isCaughtUp } from '../../lib/protocol/additions/health/readiness.ts'
 
 /** A consumer's place among the watched attempts of its server. */
 interface QueuedAttempt {

@@ -11,10 +11,9 @@ const eslint = new ESLint({
 })
 
 const url = new URL('../../eslint.layers.js', import.meta.url).href
-const { EXCEPTIONS, FEATURES, PLUGS, layers } = (await import(url)) as {
+const { EXCEPTIONS, PLUGS, layers } = (await import(url)) as {
   layers: Linter.Config[]
   EXCEPTIONS: Record<string, string[]>
-  FEATURES: string[]
   PLUGS: string[]
 }
 
@@ -28,15 +27,21 @@ describe('the layers of the project', () => {
     expect(await violations(`${folder}/a/b.ts`, `import 'rxraft/dist'`)).toHaveLength(1)
   })
 
-  it('the reading list has all of lib that cannot wait, and says where the features are plugged in', () => {
-    const page = readFileSync('docs/internals/architecture.md', 'utf8')
-    const [list, later] = page.split(/^##+ (?:What can wait|A node is a loop)$/m)
-    const namedIn = (text = ''): Set<string | undefined> =>
-      new Set([...text.matchAll(/`lib\/protocol\/([\w.]+)\/?`/g)].map(([, name]) => name))
-    expect(namedIn(list)).toEqual(
-      new Set(readdirSync('lib/protocol').filter((it) => !FEATURES.includes(it))),
-    )
-    expect(namedIn(later)).toEqual(new Set([...FEATURES, ...PLUGS]))
+  const page = readFileSync('docs/internals/architecture.md', 'utf8')
+  const [list = '', later = ''] = page.split(/^##+ (?:What can wait|A node is a loop)$/m)
+
+  it('the first reading has at most 45 files, among them all at the top of the protocol', () => {
+    const paths = new Set(list.match(/(?<=`)\w+\/[\w./]+(?=`)/g))
+    const files = [...paths].flatMap((path) => (path.endsWith('/') ? readdirSync(path) : path))
+    expect(files.length).toBeLessThanOrEqual(45)
+    for (const name of readdirSync('lib/protocol').filter((it) => it.endsWith('.ts')))
+      expect(files).toContain(`lib/protocol/${name}`)
+  })
+
+  it('what can wait has each folder and addition, and says where the features are plugged in', () => {
+    const folders = readdirSync('lib/protocol').filter((it) => !it.endsWith('.ts'))
+    for (const name of [...folders, ...PLUGS]) expect(later).toContain(`lib/protocol/${name}`)
+    for (const name of readdirSync('lib/protocol/additions')) expect(later).toContain(`| \`${name}`)
   })
 
   it('every exception to the rules is still needed', async () => {
@@ -114,6 +119,11 @@ const refused = [
   ],
   ['lib/protocol/a.ts', `const late = import('../../kv/cli/index.ts')`, '../../kv/cli/index.ts'],
   ['lib/protocol/a.ts', `let it: import('rxjs').Observable<1>`, 'types from rxjs'],
+  ['lib/protocol/step.ts', `import { a } from './comparison/a.ts'`, './comparison/a.ts'],
+  ['lib/protocol/snapshots/a.ts', `import '../comparison/state/a.ts'`, 'comparison/state'],
+  ['lib/protocol/snapshots/a.ts', `state.comparison.repair`, 'holds.ts'],
+  ['lib/protocol/a.ts', `const { comparison } = state`, 'holds.ts'],
+  ['lib/protocol/a.ts', `update(turn, { comparison: {} })`, 'holds.ts'],
   ['lib/protocol/a.ts', `import { a } from './b.js'`, './b.js'],
   ['lib/protocol/a.ts', `import { a } from './comparison/a.ts'`, 'values from ./comparison/a.ts'],
   [
@@ -207,7 +217,8 @@ const allowed = [
     `import { last } from './log.ts'; export const Role = { Date: 1 }; last.Date`,
   ],
   ['lib/protocol/a.ts', `const floor = Math.floor(1.5); interface At { performance: number }`],
-  ['lib/protocol/step.ts', `import { a } from './comparison/a.ts'`],
+  ['lib/protocol/step.ts', `import * as comparison from './comparison/hooks.ts'; comparison.a()`],
+  ['lib/protocol/holds.ts', `import { a } from './comparison/state/a.ts'; a(state.comparison)`],
   ['operators/a.ts', `import { scan } from 'rxjs'; import { step } from '../lib/protocol/step.ts'`],
   ['adapters/storage/a.ts', `import type { Save } from '../../lib/protocol/storage.ts'`],
   ['adapters/storage/a.ts', `import { type Save } from '../../lib/protocol/storage.ts'`],

@@ -16,7 +16,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'failure-reported-early',
     defect: 'A failure is reported before it is on disk.',
-    file: 'lib/protocol/results.ts',
+    file: 'lib/protocol/comparison/heldResults.ts',
     find: '  return patchTurn(held, {',
     replace: '  return patchTurn(reportResults(turn, event), {',
   },
@@ -99,14 +99,14 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'differing-results',
     defect: 'A server that differs gives results.',
-    file: 'lib/protocol/results.ts',
-    find: 'differs ? batches.map(withoutResults)',
-    replace: 'differs ? batches',
+    file: 'lib/protocol/comparison/heldResults.ts',
+    find: 'batches: batches.map(withoutResults)',
+    replace: 'batches',
   },
   {
     name: 'differing-leader-stays',
     defect: 'A leader that differs keeps its leadership.',
-    file: 'lib/protocol/leadership/transfer.ts',
+    file: 'lib/protocol/comparison/compare.ts',
     find: 'difference?.isOutvoted === true',
     replace: 'difference?.isOutvoted === false',
   },
@@ -120,9 +120,9 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'repair-while-applying',
     defect: 'A server under repair passes the snapshot that it waits for.',
-    file: 'lib/protocol/turn.ts',
-    find: 'comparison.repair !== undefined || ',
-    replace: '',
+    file: 'lib/protocol/holds.ts',
+    find: '(repair !== undefined || ',
+    replace: '(',
   },
   {
     name: 'verify-sees-nothing',

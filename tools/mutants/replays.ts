@@ -73,7 +73,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replay-ends-at-heartbeat',
     defect: 'The commands that a server has missed do not count as its replay.',
-    file: 'lib/protocol/reads.ts',
+    file: 'lib/protocol/additions/health/readiness.ts',
     find: "uses(config, 'catchUpRead')",
     replace: 'false',
     setting: together({}),
@@ -81,7 +81,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'doubted-results-reported',
     defect: 'A failure in a replay is saved and reported before its check.',
-    file: 'lib/protocol/results.ts',
+    file: 'lib/protocol/comparison/heldResults.ts',
     find: 'replay.doubts.length === 0',
     replace: 'true',
   },
@@ -103,8 +103,8 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
     name: 'snapshot-of-a-failed-replay',
     defect: 'A snapshot makes a failure of the replay final before its check.',
     file: 'lib/protocol/snapshots/take.ts',
-    find: "import { isUnchecked } from '../state/replay.ts'",
-    replace: 'const isUnchecked = (_: unknown) => false',
+    find: 'import { awaitsCheck, holdsSnapshot }',
+    replace: 'const awaitsCheck = (_: unknown) => false\nimport { holdsSnapshot }',
     setting: together({ snapshotEntries: [1_000, 1_000] }),
   },
   {

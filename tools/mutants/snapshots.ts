@@ -72,7 +72,7 @@ export const snapshots: readonly Mutant[] = [
     known: ['bug 30'],
     defect: 'Entries are applied while the machine still restores the snapshot before them.',
     file: 'lib/protocol/turn.ts',
-    find: 'snapshots.restoring !== undefined || ',
+    find: 'isPaused || ',
     replace: '',
   },
   {

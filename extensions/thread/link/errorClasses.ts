@@ -8,6 +8,6 @@ export * from '../../../lib/protocol/errors.ts'
 // Two of these modules have this function.
 export { messageOf } from '../../../lib/protocol/errors.ts'
 export * from '../../../lib/protocol/errors/backupErrors.ts'
-export { NotCaughtUp } from '../../../lib/protocol/reads.ts'
+export { NotCaughtUp } from '../../../lib/protocol/additions/health/readiness.ts'
 export { SessionExpired } from '../../../lib/protocol/requests/sessions.ts'
 export { ConsumerBehind } from '../../../node/streams/consumerBehind.ts'

@@ -1,4 +1,5 @@
-import { peerOf, type State } from '../state.ts'
+import type { State } from '../state.ts'
+import { peerOf } from './peers.ts'
 import type { Doubt } from './state/replay.ts'
 import type { Index } from '../types.ts'
 import { servingPeers } from './poll.ts'

@@ -1,14 +1,15 @@
 import { uses } from '../additions/behaviours.ts'
 import { fullMembers, fullVoters, hasVote } from '../members.ts'
 import { isStateless } from '../additions/cluster/witnesses.ts'
-import { transferIfOutvoted } from '../leadership/transfer.ts'
-import { update, updatePeer, type Turn } from '../turn.ts'
+import { transferToAny } from '../leadership/transfer.ts'
+import { update, type Turn } from '../turn.ts'
+import { updatePeer, peerOf } from './peers.ts'
 import type { Index, NodeId } from '../types.ts'
 import { requestControl } from '../additions/notes/controls.ts'
 import { changesUpTo } from './state/changes.ts'
 import { compareChanges, compareOutcomes } from './findings.ts'
 import { compareFingerprints } from './fingerprints.ts'
-import { peerOf, type State } from '../state.ts'
+import type { State } from '../state.ts'
 import { judge } from './judge.ts'
 import { sendNote } from '../additions/notes/notes.ts'
 import type { Question, Report } from '../additions/notes/reports.ts'
@@ -44,6 +45,12 @@ export function compareIfDue(turn: Turn): Turn {
   const { members } = turn.state
   const peers = hasVote(members, config.id) ? fullMembers(members) : fullVoters(members)
   return transferIfOutvoted(judge(poll(turn, 'running', peers)))
+}
+
+/** A leader that a majority contradicts serves no callers, and its snapshots would spread its state. */
+function transferIfOutvoted(turn: Turn): Turn {
+  const { difference } = turn.state.comparison
+  return difference?.isOutvoted === true ? transferToAny(turn, difference.peers) : turn
 }
 
 /** A caller wants new reports from all servers, and with a ticket a barrier. */

@@ -1,4 +1,4 @@
-import { peerOf } from '../state.ts'
+import { peerOf } from './peers.ts'
 import type { Audit, Damage, SavedAudit } from './state/audit.ts'
 import { update, type Turn } from '../turn.ts'
 import { endRepair, loseState, otherFullMembers } from './lostState.ts'

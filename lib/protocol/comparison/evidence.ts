@@ -1,5 +1,6 @@
 import type { LoadedEvent } from '../events.ts'
-import { patchTurn, update, updatePeer, type Turn } from '../turn.ts'
+import { patchTurn, update, type Turn } from '../turn.ts'
+import { updatePeer } from './peers.ts'
 import type { NodeId } from '../types.ts'
 import type { SavedAudit } from './state/audit.ts'
 import {

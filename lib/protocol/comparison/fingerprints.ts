@@ -1,8 +1,9 @@
 import { Diverged } from '../errors.ts'
 import type { Fingerprint } from '../events.ts'
 import type { StateFingerprint } from '../messages.ts'
-import { peerOf, type Fingerprints } from '../state.ts'
-import { send, update, updatePeer, type Turn } from '../turn.ts'
+import type { Fingerprints } from '../state.ts'
+import { peerOf, updatePeer } from './peers.ts'
+import { send, update, type Turn } from '../turn.ts'
 import { allows } from '../additions/levels/levels.ts'
 import type { Finding, Peer } from './state/comparison.ts'
 import { firstOther } from './state/manifest.ts'
@@ -10,7 +11,7 @@ import type { Millis, NodeId } from '../types.ts'
 
 /**
  * Checks that all state machines have the same state. Each takes a fingerprint after the same entries. The leader sends its latest
- * one to the followers, and a follower with another value asks all voters who is right (`comparison/`).
+ * one to the followers, and a follower with another value asks all voters who is right.
  */
 
 /** Fingerprints that a server keeps, for a leader whose state machine is slower. */
@@ -106,11 +107,11 @@ function valuesToCompare(
 }
 
 /** Runs with each heartbeat of the leader. */
-export function sendFingerprint(turn: Turn, round: number): Turn {
+export function sendFingerprint(turn: Turn): Turn {
   const { fingerprints, role, term, config } = turn.state
   const latest = fingerprints.taken.at(-1)
-  if (latest === undefined || round % HEARTBEATS_PER_FINGERPRINT !== 0) return turn
-  if (role.type !== 'leader') return turn
+  if (latest === undefined || role.type !== 'leader') return turn
+  if (role.round % HEARTBEATS_PER_FINGERPRINT !== 0) return turn
   // Followers of earlier versions stop at a mismatch, so a leader that may be wrong keeps quiet.
   if (turn.state.comparison.difference !== undefined) return turn
   const { index, value } = latest

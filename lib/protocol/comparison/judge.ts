@@ -1,6 +1,7 @@
 import { Diverged, type Outcome } from '../errors.ts'
 import { fullVoters } from '../members.ts'
-import { leaderOf, peerOf, type State } from '../state.ts'
+import { leaderOf, type State } from '../state.ts'
+import { peerOf } from './peers.ts'
 import { update, type Turn } from '../turn.ts'
 import type { Index, Millis, NodeId } from '../types.ts'
 import { ASK_MS, MEASURES, type Difference, type Findings } from './state/comparison.ts'

@@ -1,5 +1,6 @@
-import { releaseChecked } from '../results.ts'
-import { peerOf, type State } from '../state.ts'
+import { releaseChecked } from './heldResults.ts'
+import type { State } from '../state.ts'
+import { peerOf } from './peers.ts'
 import { update, type Turn } from '../turn.ts'
 import type { NodeId } from '../types.ts'
 import { loseState } from './lostState.ts'

@@ -1,6 +1,7 @@
 import { termAt } from '../log.ts'
 import { isDiskBusy, isReceiving, membersAt, requestSnapshot } from '../snapshots/take.ts'
-import { peerOf, type SnapshotReceipt, type State } from '../state.ts'
+import type { SnapshotReceipt, State } from '../state.ts'
+import { peerOf } from './peers.ts'
 import type { ChunkRead } from '../storage.ts'
 import { requestDisk, update, type Turn } from '../turn.ts'
 import type { Index, NodeId } from '../types.ts'

@@ -1,6 +1,7 @@
 import { allows } from '../additions/levels/levels.ts'
-import { isCaughtUp } from '../reads.ts'
-import { lacksSpace, leaderOf, peerOf, type State } from '../state.ts'
+import { isCaughtUp } from '../additions/health/readiness.ts'
+import { lacksSpace, leaderOf, type State } from '../state.ts'
+import { peerOf } from './peers.ts'
 import { conflictWith, type Difference, type Findings } from './state/comparison.ts'
 import {
   findMismatch,

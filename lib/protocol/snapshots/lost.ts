@@ -1,3 +1,4 @@
+import * as comparison from '../comparison/hooks.ts'
 import type { ChunkRead, Notice } from '../storage.ts'
 import { update, type Turn } from '../turn.ts'
 import { isDiskBusy } from './take.ts'
@@ -10,7 +11,7 @@ import { isDiskBusy } from './take.ts'
 export function noteLostSnapshot(turn: Turn, { source, code }: Notice): Turn {
   if (source !== 'storage' || code !== 'snapshot-lost') return turn
   if (turn.state.snapshots.latest === undefined) return turn
-  return update(turn, { snapshots: { isLost: true }, comparison: { readers: new Map() } })
+  return comparison.afterLostSnapshot(update(turn, { snapshots: { isLost: true } }))
 }
 
 /**

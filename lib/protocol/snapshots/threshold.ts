@@ -1,3 +1,4 @@
+import { holdsEarlySnapshot } from '../holds.ts'
 import { batchesAfter, bytesAfter } from '../log.ts'
 import type { State } from '../state.ts'
 import type { Index } from '../types.ts'
@@ -26,12 +27,12 @@ const SNAPSHOT_BYTES_PER_MS = 4_096
  */
 const DATABASE_BATCHES = 4_096
 
-/** Would a start take long for the entries since the last snapshot? A doubtful replay keeps the way back to the old code. */
+/** Would a start take long for the entries since the last snapshot? */
 export const isReplaySlow = (state: State): boolean =>
   state.config.isSnapshotTimed === true &&
   (state.config.isSnapshotProportional === true ? isSlowToApply(state) : isSlowToJoin(state)) &&
   state.catchUp === 'done' &&
-  state.comparison.replay.warning === undefined
+  !holdsEarlySnapshot(state)
 
 const isSlowToApply = (state: State): boolean =>
   state.applyTime >= REPLAY_MS &&

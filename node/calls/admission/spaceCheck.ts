@@ -12,7 +12,7 @@ import {
 } from 'rxjs'
 import type { Observable, SchedulerLike } from 'rxjs'
 import { NoSpace, Stopped } from '../../../lib/protocol/errors.ts'
-import { answersStaleReads } from '../../../lib/protocol/reads.ts'
+import { answersStaleReads } from '../../../lib/protocol/additions/health/readiness.ts'
 import { roomsOfVoters } from '../../../lib/protocol/additions/health/room.ts'
 import { isVoter, type State } from '../../../lib/protocol/state.ts'
 import type { Millis, Room } from '../../../lib/protocol/types.ts'

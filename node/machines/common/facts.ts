@@ -1,7 +1,11 @@
 import { lastIndexOf } from '../../../lib/protocol/batch.ts'
 import type { Stamp } from '../../../lib/protocol/entries/stamps.ts'
 import { NO_CHANGES, type Changes } from '../../../lib/protocol/comparison/state/changes.ts'
-import { addFailures, NO_OUTCOMES, type Outcomes } from '../../../lib/protocol/comparison/state/outcomes.ts'
+import {
+  addFailures,
+  NO_OUTCOMES,
+  type Outcomes,
+} from '../../../lib/protocol/comparison/state/outcomes.ts'
 import type { AppliedBatch, Fingerprint } from '../../../lib/protocol/events.ts'
 import type { Index } from '../../../lib/protocol/types.ts'
 import { sealIn, versionIn } from '../../../lib/protocol/entries/upgrades.ts'

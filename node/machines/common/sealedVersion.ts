@@ -1,4 +1,8 @@
-import { LATEST_LEVEL, sealOfVersion, versionOfSeal } from '../../../lib/protocol/additions/levels/levels.ts'
+import {
+  LATEST_LEVEL,
+  sealOfVersion,
+  versionOfSeal,
+} from '../../../lib/protocol/additions/levels/levels.ts'
 import type { SnapshotOrigin } from '../../../lib/protocol/types.ts'
 
 // How snapshots carry the level: a release that lacks it finds a seal in place of the machine's version, and stops.

@@ -1,4 +1,9 @@
-import { addChanges, NO_CHANGES, sumOf, type Changes } from '../../../lib/protocol/comparison/state/changes.ts'
+import {
+  addChanges,
+  NO_CHANGES,
+  sumOf,
+  type Changes,
+} from '../../../lib/protocol/comparison/state/changes.ts'
 import {
   addFailures,
   NO_OUTCOMES,

@@ -1,5 +1,8 @@
 import { describe, expect, it } from 'vitest'
-import { addSample, minElectionTimeout } from '../../../lib/protocol/additions/timeouts/roundTrips.ts'
+import {
+  addSample,
+  minElectionTimeout,
+} from '../../../lib/protocol/additions/timeouts/roundTrips.ts'
 import { carrying, Cluster } from './harness/cluster.ts'
 import { follower } from './harness/server.ts'
 

@@ -1,7 +1,7 @@
 import { firstValueFrom, Subject } from 'rxjs'
 import { TestScheduler } from 'rxjs/testing'
 import { describe, expect, it } from 'vitest'
-import { NotCaughtUp } from '../../../lib/protocol/reads.ts'
+import { NotCaughtUp } from '../../../lib/protocol/additions/health/readiness.ts'
 import type { NodeId } from '../../../lib/protocol/types.ts'
 import type { Consistency } from '../../../lib/types/node.ts'
 import { journal, three as cluster, write } from './support.ts'

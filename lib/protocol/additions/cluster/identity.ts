@@ -5,7 +5,13 @@ import { serversOf } from '../../members.ts'
 import type { Envelope, Message } from '../../messages.ts'
 import { namingEntry, namingIn } from '../../entries/naming.ts'
 import { firstLevel } from '../levels/seal.ts'
-import { leaderOf, patchLeader, type ClusterState, type LeaderState, type State } from '../../state.ts'
+import {
+  leaderOf,
+  patchLeader,
+  type ClusterState,
+  type LeaderState,
+  type State,
+} from '../../state.ts'
 import type { Loaded } from '../../storage.ts'
 import { patchTurn, saveIdentity, send, update, write, type Turn } from '../../turn.ts'
 import type { Identity, Index, Millis, NodeId, ProtocolConfig } from '../../types.ts'

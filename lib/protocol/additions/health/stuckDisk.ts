@@ -1,7 +1,13 @@
 import { uses } from '../behaviours.ts'
 import { sendNote, type Missed, type Stuck } from '../notes/notes.ts'
 import { patchProgress } from '../../progress.ts'
-import { isStalled, patchLeader, type LeaderRead, type LeaderState, type State } from '../../state.ts'
+import {
+  isStalled,
+  patchLeader,
+  type LeaderRead,
+  type LeaderState,
+  type State,
+} from '../../state.ts'
 import { update, type Turn } from '../../turn.ts'
 import type { Index, NodeId } from '../../types.ts'
 

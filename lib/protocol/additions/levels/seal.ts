@@ -1,7 +1,8 @@
+import { hasSealed, reportedLevel } from '../../holds.ts'
 import { uses } from '../behaviours.ts'
 import { allows, LATEST_LEVEL } from './levels.ts'
 import { termAt } from '../../log.ts'
-import { peerOf, type State } from '../../state.ts'
+import type { State } from '../../state.ts'
 import type { Turn } from '../../turn.ts'
 import type { NodeId } from '../../types.ts'
 import { fullMembers } from '../../members.ts'
@@ -17,11 +18,11 @@ export const asksBeforeBootstrap = ({ log, config }: State): boolean =>
  * without a report is of 0.2 or earlier, which a stamp keeps out anyway.
  */
 export function firstLevel(state: State): number | undefined {
-  const { members, comparison, config, clock } = state
+  const { members, config, clock } = state
   if (config.sealsLater === true) return undefined
   const levels = fullMembers(members)
-    .filter((id) => id !== config.id && comparison.peers.has(id))
-    .map((id) => peerOf(state, id).level)
+    .filter((id) => id !== config.id)
+    .flatMap((id) => reportedLevel(state, id) ?? [])
     .filter((level) => clock === undefined || allows(level, 'stamps'))
   const level = Math.min(LATEST_LEVEL, ...levels)
   return allows(level, 'levelInFirstEntry') ? level : undefined
@@ -29,15 +30,15 @@ export function firstLevel(state: State): number | undefined {
 
 /** Not twice in a term, and not while the seal could stop a member. */
 export function maySeal(turn: Turn, level: number): boolean {
-  const { term, members, comparison } = turn.state
-  if (comparison.sealed?.term === term && comparison.sealed.level >= level) return false
+  const { members } = turn.state
+  if (hasSealed(turn.state, level)) return false
   return !fullMembers(members).some((id) => mayBeOld(turn, id, level))
 }
 
 /** Only the first leader can know that a member has never run. */
 function mayBeOld({ state, at }: Turn, id: NodeId, level: number): boolean {
   const { config, role, log, term, disk } = state
-  if (id === config.id || peerOf(state, id).level >= level) return false
+  if (id === config.id || (reportedLevel(state, id) ?? 0) >= level) return false
   const progress = role.type === 'leader' ? role.progress.find((it) => it.id === id) : undefined
   const hasNeverRun = termAt(log, 1) === term && progress?.match === 0 && progress.round === 0
   return !hasNeverRun || at - disk.loadedAt < START_MS

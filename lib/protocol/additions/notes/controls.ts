@@ -1,3 +1,4 @@
+import { sealedAt } from '../../holds.ts'
 import { pack } from '../../batch.ts'
 import { encodeBarrier } from '../../entries/barriers.ts'
 import { encodeCheck, isCheck } from '../../entries/checks.ts'
@@ -23,7 +24,7 @@ export function requestControl(turn: Turn, control: Control): Turn {
 }
 
 export function appendControl(turn: Turn, control: Control): Turn {
-  const { role, term } = turn.state
+  const { role } = turn.state
   if (role.type !== 'leader') return turn
   if (isBootstrapping(turn.state)) return deferNewConsumer(turn, control)
   const append = (before: Turn, payload: Uint8Array, leader = role): Turn =>
@@ -40,7 +41,7 @@ export function appendControl(turn: Turn, control: Control): Turn {
     case 'seal': {
       const { level } = control
       const next = maySeal(turn, level) ? append(turn, encodeSeal(level)) : turn
-      return next === turn ? turn : update(next, { comparison: { sealed: { term, level } } })
+      return next === turn ? turn : update(next, sealedAt(turn.state, level))
     }
     case 'upgrade': {
       if (!mayUpgrade(turn, control)) return turn

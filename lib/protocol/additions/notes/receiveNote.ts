@@ -1,7 +1,4 @@
-import { handleList } from '../../comparison/commandLists.ts'
-import { askForVersions, handleReport, report } from '../../comparison/compare.ts'
-import { answerLost } from '../../comparison/lostState.ts'
-import { readForRepair, writeForRepair } from '../../comparison/repair.ts'
+import * as comparison from '../../comparison/hooks.ts'
 import { appendControl } from './controls.ts'
 import { acceptOffer } from '../shortcuts/earlyCommits.ts'
 import { answerMembership, noteRemoval } from '../cluster/removal.ts'
@@ -9,7 +6,7 @@ import { noteRoom } from '../health/room.ts'
 import type { Note } from './notes.ts'
 import { acceptWindow } from '../../snapshots/send.ts'
 import { noteMissed, noteStuck } from '../health/stuckDisk.ts'
-import { updatePeer, type Turn } from '../../turn.ts'
+import type { Turn } from '../../turn.ts'
 import type { NodeId } from '../../types.ts'
 import { isStateless } from '../cluster/witnesses.ts'
 
@@ -33,20 +30,8 @@ export function receiveNote(turn: Turn, from: NodeId, note: Note | undefined): T
     case 'mark':
       return appendControl(turn, note)
     case 'seal':
-      return askForVersions(appendControl(turn, note), note.level)
-    case 'question':
-      return report(turn, from, note)
-    case 'report':
-      return handleReport(turn, from, note)
-    case 'commands':
-      return handleList(turn, from, note)
-    case 'lost':
-      return answerLost(turn, from)
-    case 'whole':
-      return updatePeer(turn, from, { isLost: false })
-    case 'fetch':
-      return turn.state.comparison.repair?.loss ? turn : readForRepair(turn, from, note)
-    case 'chunk':
-      return writeForRepair(turn, from, note)
+      return comparison.askForVersions(appendControl(turn, note), note.level)
+    default:
+      return comparison.receiveNote(turn, from, note)
   }
 }

@@ -1,3 +1,4 @@
+import { hasSameFindings } from '../../holds.ts'
 import type { Event } from '../../events.ts'
 import { leaderOf, type State } from '../../state.ts'
 import type { Step } from '../../turn.ts'
@@ -14,10 +15,7 @@ export function isRoutine(before: State, { state, restore, events }: Step): bool
     state.term === before.term &&
     state.members === before.members &&
     state.cluster === before.cluster &&
-    state.comparison.difference === before.comparison.difference &&
-    state.comparison.peers === before.comparison.peers &&
-    state.comparison.repair === before.comparison.repair &&
-    state.comparison.audit.saved === before.comparison.audit.saved &&
+    hasSameFindings(state, before) &&
     restore === undefined &&
     !events.some(isCovering)
   )
