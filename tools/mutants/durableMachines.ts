@@ -8,8 +8,8 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'compacts-before-sync',
     defect: 'The log is compacted before the database is on disk.',
-    file: 'node/machines/durable/durableDriver.ts',
-    find: 'this.#enqueue(this.#startSync(onSynced))',
+    file: 'node/machines/durable/snapshots.ts',
+    find: 'this.context.enqueue(this.#startSync(onSynced))',
     replace: 'onSynced()',
   },
   {
@@ -23,14 +23,14 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'query-before-commit',
     defect: 'A query misses commands whose transaction is still open.',
-    file: 'node/machines/durable/durableDriver.ts',
-    find: 'this.#queries.pause()\n    this.#commitTimer',
+    file: 'node/machines/durable/commits.ts',
+    find: 'this.queries.pause()\n    this.#commitTimer',
     replace: 'this.#commitTimer',
   },
   {
     name: 'syncs-before-commit',
     defect: 'A sync or a snapshot leaves out the open transaction.',
-    file: 'node/machines/durable/durableDriver.ts',
+    file: 'node/machines/durable/commits.ts',
     find: ' || hasOtherWork',
     replace: '',
   },
@@ -152,8 +152,8 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
     name: 'snapshot-at-database-position',
     defect: 'A snapshot covers entries that the database has, but the log does not.',
     file: 'node/machines/durable/durableDriver.ts',
-    find: 'const position = this.#applied',
-    replace: 'const { position } = this.#database.journal',
+    find: 'capture(this.#applier.applied)',
+    replace: 'capture(this.#database.journal.position)',
     setting: {
       engine: { ...databases.engine, snapshotEntries: 2 },
       faults: { kinds: ['crash', 'slowDisk', 'loseWrites'], every: 100, longest: 200, early: 0 },

@@ -139,8 +139,8 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'failures-not-copied',
     defect: 'The bookmark cannot check a database that the log builds anew.',
-    file: 'node/machines/durable/durableDriver.ts',
-    find: 'this.#replay.copyFailures(failed, batches[0]!.batch.index, index)',
+    file: 'node/machines/durable/applier.ts',
+    find: 'this.replay.copyFailures(failed, batches[0]!.batch.index, index)',
     replace: '',
     setting: {
       ...alone({
