@@ -171,6 +171,12 @@ const SWITCHES = {
   message: 'Use a row of lib/protocol/additions/behaviours.ts.',
 }
 
+/** The number of a set of coordination's rules means many unrelated things. */
+const RULE_NUMBERS = {
+  selector: `BinaryExpression[right.raw=/^[0-9]+$/]:matches([left.name='rules'], [left.property.name='rules'], [left.left.property.name='rules'])`,
+  message: 'Ask for a rule by its name in extensions/coordination/rules.ts.',
+}
+
 function without(paths, names, ...syntax) {
   const globals = names.filter((name) => name !== 'Math.random')
   const random = names.includes('Math.random') && { object: 'Math', property: 'random' }
@@ -184,7 +190,7 @@ function without(paths, names, ...syntax) {
     rules: {
       'no-restricted-globals': ['error', ...globals],
       'no-restricted-properties': random ? ['error', random] : 'off',
-      'no-restricted-syntax': ['error', ...banned, SWITCHES, ...others, ...syntax],
+      'no-restricted-syntax': ['error', ...banned, SWITCHES, RULE_NUMBERS, ...others, ...syntax],
     },
   }
 }

@@ -1,12 +1,6 @@
 import { ConfigError } from 'rxraft'
-import {
-  NO_NEXT,
-  RULES,
-  type Command,
-  type CommandType,
-  type Query,
-  type QueryType,
-} from './protocol.ts'
+import { NO_NEXT, type Command, type CommandType, type Query, type QueryType } from './protocol.ts'
+import { allSets } from './rules.ts'
 
 /** Throws `ConfigError` for an invalid value. */
 export type Check = (value: unknown, name: string) => void
@@ -208,7 +202,7 @@ const COMMANDS_03 = {
     hasWaited: optional(flag),
     process: optional(name),
   }),
-  upgrade: fields({ rules: oneOf(RULES.first, RULES.second) }),
+  upgrade: fields({ rules: oneOf(1, 2) }),
   gone: fields({ process: name }),
   retryAll: fields({ name, upTo: optional(count) }),
   removeAll: fields({ name, state, upTo: optional(count) }),
@@ -225,7 +219,7 @@ const COMMANDS_05 = {
   ...COMMANDS_03,
   add: both(COMMANDS_03.add, fields({ jobs: listOf(fields(onceFields)) })),
   fire: both(COMMANDS_03.fire, fields({ add: optional(fields({ job: fields(onceFields) })) })),
-  upgrade: fields({ rules: oneOf(...Object.values(RULES)) }),
+  upgrade: fields({ rules: oneOf(...allSets()) }),
   removeByOnce: fields({ name, once: name }),
   refund: fields({ name, per: rateFields.per, cost: count, window: count }),
 }

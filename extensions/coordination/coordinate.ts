@@ -18,7 +18,7 @@ import { ClaimSession } from './client/session.ts'
 import { createShared, type Shared } from './client/shared.ts'
 import type { JobTracer } from './client/tracer.ts'
 import type { QueueContext } from './client/workTypes.ts'
-import { RULES, type Overview } from './protocol.ts'
+import type { Overview } from './protocol.ts'
 import type { CoordinationNode } from './server/node.ts'
 
 export interface CoordinateOptions {
@@ -112,8 +112,7 @@ export function coordinate(
   const { tracer, scheduler } = options
   const cluster = 'submit' in target ? nodeTarget(target, scheduler) : clientTarget(target, options)
   const { label = cluster.label } = options
-  // Only the second rules keep the trace of a job.
-  const link = new Link(cluster, timeout, tracer ? RULES.second : RULES.first)
+  const link = new Link(cluster, timeout, tracer ? 'traces' : 'commandsOf03')
   const session = new ClaimSession(link, { ...options, label, grace })
   const coordinator = createCoordinator({
     link,

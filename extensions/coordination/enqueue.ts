@@ -1,7 +1,8 @@
 import { ConfigError, type PartContext } from 'rxraft'
 import { callerOf, checkNames } from './inCommand.ts'
 import { newJob } from './newJob.ts'
-import { needsThirdRules, RULES, type Command, type JobOptions } from './protocol.ts'
+import { hasOnceOptions, type Command, type JobOptions } from './protocol.ts'
+import { SINCE } from './rules.ts'
 
 /**
  * Adds a job from within `apply`, and returns its id. The job and the command are one transaction: if the command
@@ -43,9 +44,9 @@ export function enqueue<T>(
     ...(now !== undefined && { at: now }),
   }
   // Earlier rules would drop these options, and no server with only those rules can apply this command.
-  if (jobs.some(needsThirdRules)) call({ type: 'upgrade', rules: RULES.third })
+  if (jobs.some(hasOnceOptions)) call({ type: 'upgrade', rules: SINCE.onceUntil })
   else if (now === undefined && (options?.jitter ?? options?.maxLosses) !== undefined) {
-    call({ type: 'upgrade', rules: RULES.first })
+    call({ type: 'upgrade', rules: Math.max(SINCE.jitter, SINCE.maxLosses) })
   }
   return call(command)[0]!
 }

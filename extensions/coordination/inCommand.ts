@@ -8,14 +8,12 @@ import { timetableOf } from './client/timetable.ts'
 import {
   checkAccepted,
   newSchedule,
-  rulesFor,
+  ruleFor,
   type DeleteScheduleOptions,
   type StoredScheduleOptions,
 } from './newSchedule.ts'
 import {
-  levelOf,
   PART,
-  RULES,
   type Bounds,
   type Command,
   type CommandType,
@@ -23,6 +21,7 @@ import {
   type ResultOf,
   type When,
 } from './protocol.ts'
+import { levelOf, SINCE, type Rule } from './rules.ts'
 import { checkListedZone } from './timeZones.ts'
 
 export const checkNames = /* @__PURE__ */ createNameCheck(false)
@@ -34,12 +33,9 @@ export function callerOf(context: PartContext, name: string) {
       'the third argument of apply, in a machine of combine({ app, ...coordination })'
     throw new ConfigError(`the context of ${name}`, context, expected)
   }
-  return <T extends CommandType>(
-    command: Command<T> & { type: T },
-    rules?: number,
-  ): ResultOf<T> => {
-    // A command cannot wait for the switch, and a server without these rules cannot run its code.
-    if (rules !== undefined) context.callService!(PART, { type: 'upgrade', rules })
+  return <T extends CommandType>(command: Command<T> & { type: T }, rule?: Rule): ResultOf<T> => {
+    // A command cannot wait for the switch, and a server without this rule cannot run its code.
+    if (rule !== undefined) context.callService!(PART, { type: 'upgrade', rules: SINCE[rule] })
     return (context.callService!(PART, command) as Result<T>).value
   }
 }
@@ -69,12 +65,12 @@ export function setSchedule<T>(
 ): void {
   const call = callerOf(context, 'setSchedule')
   checkNames('setSchedule', options)
-  const isOld = entryLevel() < levelOf(RULES.sixth)
+  const isOld = entryLevel() < levelOf(SINCE.scheduleBounds)
   const command = newSchedule(queue, name, when, value, options, isOld ? ignoreBounds : undefined)
   checkListedZone(command.timing.timeZone)
   // Throws for a wrong expression. In UTC, that depends only on the pinned version of croner.
   timetableOf({ ...command.timing, timeZone: 'UTC' })
-  checkAccepted(queue, call({ ...command, after: context.now }, rulesFor(command.timing)))
+  checkAccepted(queue, call({ ...command, after: context.now }, ruleFor(command.timing)))
 }
 
 /** Version 0.7 ignores these options, even wrong ones, and may apply the same entry. */
@@ -96,13 +92,16 @@ export function deleteSchedule(
   const call = callerOf(context, 'deleteSchedule')
   checkNames('deleteSchedule', options)
   const { removeJobs = false } = options
-  return call({ type: 'deleteSchedule', name: queue, schedule: name, removeJobs }, RULES.fourth)
+  return call(
+    { type: 'deleteSchedule', name: queue, schedule: name, removeJobs },
+    'storedSchedules',
+  )
 }
 
 /** Like `queue.remove`, from within `apply`. Returns false if there is no such job. */
 export function removeJob(context: PartContext, queue: string, job: JobName): boolean {
   const call = callerOf(context, 'removeJob')
   return isByOnce(job)
-    ? call({ type: 'removeByOnce', name: queue, once: job.once }, RULES.third)
+    ? call({ type: 'removeByOnce', name: queue, once: job.once }, 'jobsByOnce')
     : call({ type: 'remove', name: queue, id: job })
 }

@@ -2,7 +2,7 @@ import { ConfigError } from 'rxraft'
 import * as check from './checks.ts'
 import { JOB_OPTIONS } from './client/options.ts'
 import { encodeValue } from './client/values.ts'
-import { needsThirdRules, type JobOptions, type NewJob } from './protocol.ts'
+import { hasOnceOptions, type JobOptions, type NewJob } from './protocol.ts'
 
 /** Turns `runAt` into a delay. */
 interface WallClock {
@@ -25,7 +25,7 @@ export function newJob(clock: WallClock, value: unknown, options?: JobOptions): 
   for (const option of JOB_OPTIONS) if (options[option] !== undefined) job[option] = options[option]
   if (options.runAt !== undefined) job['delay'] = delayUntil(clock, options)
   check.job(job, 'options')
-  if (needsThirdRules(job) && options.once === undefined)
+  if (hasOnceOptions(job) && options.once === undefined)
     throw new ConfigError('once', undefined, 'a text, which onceUntil and replace need')
   return job
 }

@@ -7,7 +7,6 @@ import {
   isBounded,
   MAX_SCHEDULES,
   NO_NEXT,
-  RULES,
   UNPLANNED,
   type Bounds,
   type ResultOf,
@@ -16,6 +15,7 @@ import {
   type Timing,
   type When,
 } from './protocol.ts'
+import type { Rule } from './rules.ts'
 import { checkListedZone } from './timeZones.ts'
 
 /** Options of `setSchedule`. */
@@ -105,9 +105,9 @@ export function newSchedule(
   return command
 }
 
-export function rulesFor(timing: Timing): number {
-  if (isBounded(timing)) return RULES.sixth
-  return beginsAtOnce(timing.when) ? RULES.fifth : RULES.fourth
+export function ruleFor(timing: Timing): Rule {
+  if (isBounded(timing)) return 'scheduleBounds'
+  return beginsAtOnce(timing.when) ? 'immediately' : 'storedSchedules'
 }
 
 /** Throws `ConfigError` if the cluster has refused a schedule. */

@@ -3,12 +3,6 @@
 /** The name of the part in `combine`. Commands, queries and topics travel as `[PART, value]`. */
 export const PART = 'coordination'
 
-/** The rules that the command `upgrade` switches to. Those of version 0.2 have no number. */
-export const RULES = { first: 1, second: 2, third: 3, fourth: 4, fifth: 5, sixth: 6 } as const
-
-/** The level of the release that has brought the fourth rules, or later ones. */
-export const levelOf = (rules: number): number => rules + 1
-
 /** At most `max` in a window of `per` ms. */
 export interface Rate {
   readonly per: number
@@ -49,8 +43,8 @@ export interface NewJob extends Omit<JobOptions, 'runAt'> {
   readonly value: Uint8Array
 }
 
-/** Earlier rules ignore these options. */
-export const needsThirdRules = ({ onceUntil, replace }: NewJob): boolean =>
+/** A machine without the rules `onceUntil` and `replace`, which came together, ignores these options. */
+export const hasOnceOptions = ({ onceUntil, replace }: NewJob): boolean =>
   onceUntil !== undefined || replace === true
 
 /** A cron expression, or the multiples of an interval in ms, counted from 1970. With `immediately`, it fires at once, and counts from then. */
@@ -426,7 +420,7 @@ interface Commands {
         isBack?: boolean
         /** Tells the workers of one session apart. Default: 0. */
         worker?: number
-        /** The request follows a command of its own process that adds a job. Under the sixth rules, it gets one out of turn. */
+        /** The request follows a command of its own process that adds a job. With the rule `requestsAhead`, it gets one out of turn. */
         isAhead?: boolean
       },
     /** `states` has the new state for each report, or `undefined` if it came too late. */
@@ -438,7 +432,7 @@ interface Commands {
       suspects?: Suspicion
       /** The jobs that are left are for other workers, and this is the `first` of their `Call`. */
       turnOf?: string
-      /** Under the sixth rules: other idle workers have waited longer. */
+      /** With the rule `requestsAhead`: other idle workers have waited longer. */
       isBehind?: boolean
     },
   ]
@@ -448,7 +442,7 @@ interface Commands {
   remove: [JobAddress, boolean]
   removeByOnce: [Named & { once: string }, boolean]
   pause: [Named & Dated & { isPaused: boolean }, undefined]
-  /** The third rules add the rest of the window, and its number if one is open. */
+  /** The rule `refunds` adds the rest of the window, and its number if one is open. */
   limit: [Named & Rate & { cost: number }, LimitResult & { resetAfter?: number; window?: number }]
   refund: [Named & { per: number; cost: number; window: number }, boolean]
   /** The result is the present value if it does not have the expected version. Version 0 expects no value. */
@@ -479,7 +473,7 @@ interface Commands {
     { after: number; fence?: number; isChallenging?: boolean; isBehind?: boolean },
   ]
   unschedule: [Named, boolean]
-  /** With the fifth rules, a server also reports its heap, and repeats the command for that. */
+  /** With the rule `scheduleMemory`, a server also reports its heap, and repeats the command for that. */
   upgrade: [
     { rules: number; heap?: { server: string; bytes: number; members: readonly string[] } },
     undefined,
@@ -564,7 +558,7 @@ export interface Call {
   readonly workers: readonly string[]
   /** The worker that was called longest ago. Empty once no job is left for any. */
   readonly first: string
-  /** So few workers are idle that the others step in early. Only under the sixth rules. */
+  /** So few workers are idle that the others step in early. Only with the rule `callFewWorkers`. */
   readonly isAmongFew?: boolean
 }
 

@@ -1,6 +1,6 @@
 // The calls of a queue, without a coordinator and its timers.
 import { newSchedule } from '../../extensions/coordination/newSchedule.ts'
-import { RULES } from '../../extensions/coordination/protocol.ts'
+import { SINCE } from '../../extensions/coordination/rules.ts'
 
 export const addJob = (name: string) => [
   'coordination',
@@ -10,7 +10,7 @@ export const addJob = (name: string) => [
 export const countJobs = (name: string) => ['coordination', { type: 'counts', name }]
 
 /** A coordinator asks for the fourth rules before its first call that needs them. */
-export const FOURTH_RULES = ['coordination', { type: 'upgrade', rules: RULES.fourth }]
+export const ALLOW_SCHEDULES = ['coordination', { type: 'upgrade', rules: SINCE.storedSchedules }]
 
 /** Leaves one schedule, its job, and a limit of 3. */
 export const scheduleCalls = (name: string) =>

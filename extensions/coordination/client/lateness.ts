@@ -1,7 +1,8 @@
 // A subscriber misses a firing while the cluster is silent, but not while it answers for other schedules.
 
 import { filter, map, NEVER, take, timer, type Observable } from 'rxjs'
-import { MAX_SKEW, RULES } from '../protocol.ts'
+import { MAX_SKEW } from '../protocol.ts'
+import { allows } from '../rules.ts'
 import type { Link } from './link.ts'
 import type { Timetable } from './timetable.ts'
 
@@ -25,7 +26,7 @@ export class Lateness {
 
   /** Marble tests have earlier rules, and keep their columns. */
   get #applies(): boolean {
-    return this.link.rules >= RULES.fifth
+    return allows(this.link.rules, 'missedUntilStart')
   }
 
   onAnswer(): void {

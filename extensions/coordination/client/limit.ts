@@ -1,7 +1,7 @@
 import { defer, of, tap } from 'rxjs'
 import { isRaftError } from 'rxraft'
 import * as check from '../checks.ts'
-import { RULES, type LimitResult, type Rate } from '../protocol.ts'
+import type { LimitResult, Rate } from '../protocol.ts'
 import { toPromise, type AbortOptions } from './calls.ts'
 import { ownerOf, RECEIPT_ROWS } from './rows.ts'
 import type { QueueContext } from './workTypes.ts'
@@ -41,7 +41,7 @@ export async function limit(
     return link.send({ type: 'refund', name, per, cost, window }).pipe(tap({ error }))
   }
   const refund: LimitReceipt['refund'] = (options) =>
-    toPromise(isOwed ? link.afterUpgrade(defer(send), RULES.third) : of(false), options)
+    toPromise(isOwed ? link.afterUpgrade(defer(send), 'refunds') : of(false), options)
   const own = link.boundary.guard(ownerOf('receipt', checkNames), RECEIPT_ROWS, { refund })
   const plain = { allowed, left, retryAfter, resetAfter }
   return Object.defineProperty(plain, 'refund', { value: own.refund }) as LimitReceipt

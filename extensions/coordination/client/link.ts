@@ -36,7 +36,6 @@ import { checkCommand, checkQuery } from '../checks.ts'
 import { Observers } from '../observers.ts'
 import {
   PART,
-  RULES,
   type JobChange,
   type Command,
   type CommandType,
@@ -49,12 +48,13 @@ import {
   type Topic,
   type Topics,
 } from '../protocol.ts'
+import { SINCE, type Rule } from '../rules.ts'
 import { topicKey } from '../server/serve.ts'
 import { createAlarms } from './alarms.ts'
 import { CheckedClock } from './clock.ts'
 import { inSubscriberContext } from './context.ts'
 import { CHECK_RETRY_DELAY, hasCheckFailed } from './failedChecks.ts'
-import { lacksFourthRules } from './oldServers.ts'
+import { lacksRequestedRule } from './oldServers.ts'
 import type { Presence } from './presence.ts'
 import { RoundTrips } from './roundTrips.ts'
 import { firstProbes, laterProbes, PROBE, quickProbes, untilUpgraded } from './rules.ts'
@@ -113,8 +113,8 @@ export class Link {
     private readonly target: Target,
     /** Milliseconds for a call that returns a promise. */
     readonly timeout: number,
-    /** The rules that the first command briefly waits for. */
-    rules: number = RULES.first,
+    /** The rule that the first command briefly waits for. */
+    rule: Rule,
   ) {
     this.scheduler = target.scheduler
     this.boundary = target.boundary
@@ -129,20 +129,20 @@ export class Link {
     this.stopped$ = target.stopped$
     this.presence = target.presence
     this.closed$ = this.presence.state$.pipe(filter((state) => state === 'closed'))
-    if (target.rules >= rules) return
+    if (target.rules >= SINCE[rule]) return
     const hasBegun = () => !this.isPending
     this.#probed$ = firstProbes(
       this.#probe(),
       Math.floor(timeout / 2),
       this.scheduler,
       hasBegun,
-      rules,
+      SINCE[rule],
     )
   }
 
-  /** False as long as the cluster may have the rules of version 0.2. */
-  get isUpgraded(): boolean {
-    return this.rules > 0
+  /** False as long as the cluster may lack the rule. */
+  allows(rule: Rule): boolean {
+    return this.rules >= SINCE[rule]
   }
 
   /** No command has been sent, because the machine does not have coordination yet. */
@@ -195,17 +195,14 @@ export class Link {
     )
   }
 
-  /** Subscribes to a call that earlier rules lack, once the cluster has the wanted ones. */
-  afterUpgrade<T>(
-    call: Observable<T>,
-    wanted: number = RULES.first,
-    probes?: Observable<Result>,
-  ): Observable<T> {
+  /** Subscribes to a call once the cluster has the rule that it needs. */
+  afterUpgrade<T>(call: Observable<T>, rule: Rule, probes?: Observable<Result>): Observable<T> {
+    const wanted = SINCE[rule]
     return defer(() => {
       if (this.rules >= wanted) return call
       const probes$ =
         probes ?? laterProbes(this.#attempts.count(this.#probe(), wanted), this.scheduler)
-      const failure$ = throwError(() => this.#attempts.errorAfter(this.timeout, wanted))
+      const failure$ = throwError(() => this.#attempts.errorAfter(this.timeout, rule))
       return untilUpgraded(probes$, this.deadline(), wanted).pipe(
         concatMap(() => (this.rules >= wanted ? call : failure$)),
       )
@@ -213,17 +210,18 @@ export class Link {
   }
 
   /** Like `afterUpgrade`, for the rules that a cluster gets only when a call asks for them. */
-  withRules<T>(call: Observable<T>, wantsRules: number = RULES.fourth): Observable<T> {
+  withRules<T>(call: Observable<T>, rule: Rule): Observable<T> {
+    const wantsRules = SINCE[rule]
     const probes$ = (this.#askingProbes[wantsRules] ??= quickProbes(
       this.#attempts.count(this.#probe({ ...PROBE, wantsRules }), wantsRules),
       this.scheduler,
     ))
-    const call$ = this.afterUpgrade(call, wantsRules, probes$)
+    const call$ = this.afterUpgrade(call, rule, probes$)
     return call$.pipe(
       catchError((error: unknown) => {
-        if (!lacksFourthRules(error)) throw error
+        if (!lacksRequestedRule(error)) throw error
         // The cluster was restored from a backup with earlier rules, or has begun anew.
-        this.rules = RULES.first
+        this.rules = SINCE.commandsOf03
         return call$
       }),
     )
@@ -235,7 +233,7 @@ export class Link {
   ): Observable<number> {
     type Next = Portion & { upTo?: number }
     const send = (rest?: object): Observable<Next> => this.send({ ...command, ...rest })
-    return this.afterUpgrade(send()).pipe(
+    return this.afterUpgrade(send(), 'bulkChanges').pipe(
       expand(({ hasMore, upTo }) => (hasMore ? send({ upTo }) : EMPTY)),
       reduce((sum, { count }) => sum + count, 0),
     )

@@ -2,25 +2,19 @@
 
 import { catchError } from 'rxjs'
 import { ConfigError, isRaftError } from 'rxraft'
-import { RULES } from '../protocol.ts'
+import { lastReleaseWithout, type Rule } from '../rules.ts'
 
-const LAST_WITHOUT: Record<number, string> = {
-  [RULES.fourth]: '0.5',
-  [RULES.fifth]: '0.6',
-  [RULES.sixth]: '0.7',
-}
-
-export const oldRules = (wanted: number): ConfigError =>
+export const oldRules = (rule: Rule): ConfigError =>
   new ConfigError(
     "the version of the cluster's coordination",
-    wanted === RULES.first ? '0.2' : `${LAST_WITHOUT[wanted] ?? '0.3'} or earlier`,
+    lastReleaseWithout(rule),
     'a later one for this call: upgrade every member, and start or remove those that are down',
   )
 
 const REFUSALS: readonly (readonly [text: RegExp, explain: () => ConfigError])[] = [
-  [/type is "laterJobs"/, () => oldRules(RULES.first)],
-  [/type is "jobByOnce"/, () => oldRules(RULES.third)],
-  [/type is "storedSchedule/, () => oldRules(RULES.fourth)],
+  [/type is "laterJobs"/, () => oldRules('laterJobs')],
+  [/type is "jobByOnce"/, () => oldRules('jobsByOnce')],
+  [/type is "storedSchedule/, () => oldRules('storedSchedules')],
   [
     /a key should be a text|should be 'get' or 'list'|a prefix should be a string/,
     () => new ConfigError('the version of rxraft serve', '0.1', '0.2 or later on every member'),
@@ -44,6 +38,6 @@ export const explainRefusals = catchError<unknown, never>((error: unknown) => {
 
 const FOURTH_COMMANDS = /^.{0,80}?type is "(setMaxRunning|(set|setBounded|run|delete)Schedule)"/
 
-/** Whether earlier rules have refused a command of the fourth, or of later ones. */
-export const lacksFourthRules = (error: unknown): boolean =>
+/** Whether the machine has refused a command whose rule comes only on request. */
+export const lacksRequestedRule = (error: unknown): boolean =>
   error instanceof Error && FOURTH_COMMANDS.test(error.message)

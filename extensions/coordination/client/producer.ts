@@ -1,6 +1,7 @@
 import { filter, of, Subject, take, type Subscription } from 'rxjs'
 import { isRaftError, Timeout } from 'rxraft'
-import { needsThirdRules, RULES, type NewJob } from '../protocol.ts'
+import { hasOnceOptions, type NewJob } from '../protocol.ts'
+import { SINCE } from '../rules.ts'
 import type { Link } from './link.ts'
 import { BATCH_BYTES } from './values.ts'
 
@@ -45,7 +46,7 @@ export class Producer {
   add(name: string, jobs: readonly NewJob[]): Promise<number[]> {
     const bytes = jobs.reduce((sum, job) => sum + sizeOf(job), 0)
     const open = this.#open.get(name)
-    const awaitsRules = this.link.rules < RULES.third && jobs.some(needsThirdRules)
+    const awaitsRules = this.link.rules < SINCE.onceUntil && jobs.some(hasOnceOptions)
     const fits =
       open?.awaitsRules === awaitsRules &&
       open.bytes + bytes <= BATCH_BYTES &&
@@ -87,7 +88,8 @@ export class Producer {
 
   readonly #flush = (): void => {
     while (this.#inFlight < WINDOW * BATCH_JOBS && this.#waiting.length > 0) {
-      if (this.#waiting[0]!.awaitsRules && this.link.rules < RULES.third) return this.#awaitRules()
+      if (this.#waiting[0]!.awaitsRules && this.link.rules < SINCE.onceUntil)
+        return this.#awaitRules()
       this.#send(this.#close(this.#waiting.shift()!))
     }
   }
@@ -100,7 +102,7 @@ export class Producer {
       this.#isAwaitingRules = false
       this.link.atEndOfTurn(this.#flush)
     }
-    this.link.afterUpgrade(of(true), RULES.third).subscribe({
+    this.link.afterUpgrade(of(true), 'onceUntil').subscribe({
       next: goOn,
       error: (error: unknown) => {
         this.#failWaiting(error, ({ awaitsRules }) => awaitsRules)

@@ -22,7 +22,6 @@ import { JobFailed, JobNotFound } from '../errors.ts'
 import { newJob } from '../newJob.ts'
 import {
   LISTEN_PERIOD,
-  RULES,
   type EncodedJob,
   type Failure,
   type JobChange,
@@ -158,7 +157,7 @@ function createAdding<T>(context: QueueContext, producer: Producer): Adding<T> {
   const addOnce: Adding<T>['addOnce'] = async (value, options) => {
     check.name(options?.once, 'once')
     const job = newJob(link, value, options)
-    if (!link.isUpgraded) await toPromise(link.afterUpgrade(of(true)), options)
+    if (!link.allows('addOnce')) await toPromise(link.afterUpgrade(of(true), 'addOnce'), options)
     const id = (await add([job], options))[0]!
     return { id: Math.abs(id), isNew: id > 0 }
   }
@@ -250,7 +249,7 @@ const pause = ({ link, name }: QueueContext, isPaused: boolean): Observable<unde
 function setMaxRunning({ link, name }: QueueContext, maxRunning: number): Observable<undefined> {
   const command = { type: 'setMaxRunning', name, maxRunning } as const
   check.checkCommand(command)
-  return link.withRules(link.send(command))
+  return link.withRules(link.send(command), 'maxRunning')
 }
 
 export const isByOnce = (job: JobName): job is Exclude<JobName, number> =>
@@ -258,7 +257,7 @@ export const isByOnce = (job: JobName): job is Exclude<JobName, number> =>
 
 const removeJob = ({ link, name }: QueueContext, id: JobName): Observable<boolean> =>
   isByOnce(id)
-    ? link.afterUpgrade(link.send({ type: 'removeByOnce', name, once: id.once }), RULES.third)
+    ? link.afterUpgrade(link.send({ type: 'removeByOnce', name, once: id.once }), 'jobsByOnce')
     : link.send({ type: 'remove', name, id })
 
 function eventsOf({ link, name }: QueueContext): Observable<QueueEvent> {
@@ -271,7 +270,7 @@ function eventsOf({ link, name }: QueueContext): Observable<QueueEvent> {
     ignoreElements(),
   )
   return link
-    .afterUpgrade(merge(events$, listening$))
+    .afterUpgrade(merge(events$, listening$), 'queueEvents')
     .pipe(link.retryTransient(), link.asView(), takeUntil(link.closed$))
 }
 

@@ -66,7 +66,7 @@ export const laterProbes = (
   scheduler: SchedulerLike,
 ): Observable<Result> => probe.pipe(repeat({ delay: () => timer(LATER_DELAY, scheduler) }))
 
-/** Servers switch to the fourth rules right after the first probe. Calls share these probes, and so keep their order. */
+/** Servers switch to requested rules right after the first probe. Calls share these probes, and so keep their order. */
 export const quickProbes = (
   probe: Observable<Result>,
   scheduler: SchedulerLike,

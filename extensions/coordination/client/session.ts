@@ -95,7 +95,7 @@ export class ClaimSession {
   releaseHeld(fence: number): Observable<boolean> {
     const { link } = this
     // Under the rules of version 0.2, a release has no result.
-    const held$ = link.isUpgraded
+    const held$ = link.allows('releasedClaimsInResults')
       ? this.#release([fence])
       : link.deliver({ type: 'renew', session: this.info() }).pipe(
           map(({ held }) => held),
@@ -220,7 +220,7 @@ export class ClaimSession {
   }
 
   #offlineTimeout(): number {
-    return this.#currentTimeouts().offline(this.link.isUpgraded)
+    return this.#currentTimeouts().offline(this.link.allows('sessionsOutlastElections'))
   }
 
   #currentTimeouts(): Timeouts {

@@ -78,7 +78,10 @@ export function createShared<T>(
       await toPromise(link.send({ type: 'set', name, value: encodeValue(value) }), options)
     },
     delete: (options) =>
-      toPromise(link.afterUpgrade(link.send({ type: 'deleteShared', name })), options),
+      toPromise(
+        link.afterUpgrade(link.send({ type: 'deleteShared', name }), 'deleteShared'),
+        options,
+      ),
     update(change, options) {
       const nested = warnIfNested(link, resource)
       const start = (): Promise<T> => {

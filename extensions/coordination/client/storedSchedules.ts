@@ -4,14 +4,13 @@ import * as check from '../checks.ts'
 import {
   checkAccepted,
   newSchedule,
-  rulesFor,
+  ruleFor,
   type DeleteScheduleOptions,
   type StoredScheduleOptions,
 } from '../newSchedule.ts'
 import {
   beginsAtOnce,
   NO_NEXT,
-  RULES,
   UNPLANNED,
   type DroppedFirings,
   type EncodedSchedule,
@@ -19,6 +18,7 @@ import {
   type Timing,
   type When,
 } from '../protocol.ts'
+import { SINCE, type Rule } from '../rules.ts'
 import { toPromise, type AbortOptions } from './calls.ts'
 import type { Link } from './link.ts'
 import { beginningOf, timetableOf } from './timetable.ts'
@@ -77,7 +77,7 @@ export function createStoredSchedules<T>({ link, name }: QueueContext): StoredSc
         link.send(
           beginsAtOnce(when) ? command : { ...command, after, next: next(after) ?? NO_NEXT },
         )
-      checkAccepted(name, await toPromise(whenReady(link, send, rulesFor(command.timing)), options))
+      checkAccepted(name, await toPromise(whenReady(link, send, ruleFor(command.timing)), options))
     },
     async getSchedule(schedule, options) {
       const found = await toPromise(link.query({ type: 'storedSchedule', name, schedule }), options)
@@ -110,16 +110,17 @@ export function createStoredSchedules<T>({ link, name }: QueueContext): StoredSc
 function whenReady<R>(
   link: Link,
   send: (now: number) => Observable<R>,
-  rules: number = RULES.fourth,
+  rule: Rule = 'storedSchedules',
 ): Observable<R> {
   const { clock, scheduler, timeout: first } = link
   const call$ = clock.checked().pipe(
     timeout({ first, scheduler, with: () => throwError(() => new Timeout(first, 'none')) }),
     concatMap(() => send(Math.floor(clock.now()))),
   )
-  if (rules === RULES.fourth) return link.withRules(call$, awaitedRules.get(link))
+  if (rule === 'storedSchedules') return link.withRules(call$, awaitedRules.get(link) ?? rule)
   return defer(() => {
-    const awaited = Math.max(rules, awaitedRules.get(link) ?? 0)
+    const earlier = awaitedRules.get(link) ?? rule
+    const awaited = SINCE[earlier] > SINCE[rule] ? earlier : rule
     awaitedRules.set(link, awaited)
     return link
       .withRules(call$, awaited)
@@ -127,8 +128,8 @@ function whenReady<R>(
   })
 }
 
-/** While a change waits for the fifth or sixth rules, later ones must not overtake it. */
-const awaitedRules = new WeakMap<Link, number>()
+/** While a change waits for the rule of one of its options, later changes must not overtake it. */
+const awaitedRules = new WeakMap<Link, Rule>()
 
 function decodeSchedule<T>(schedule: EncodedSchedule, now: number): StoredSchedule<T> {
   const { name, timing, job, last, dropped } = schedule

@@ -42,10 +42,11 @@ export class Timeouts {
   }
 
   /** Under the rules of version 0.2, an election can end a session after less than half of its timeout. */
-  offline(isUpgraded: boolean): number {
+  offline(outlastsElections: boolean): number {
     const { sessionTimeout, offlineTimeout } = this.settings
     if (offlineTimeout !== undefined) return offlineTimeout
-    if (sessionTimeout === undefined) return isUpgraded ? OFFLINE_TIMEOUT : SESSION_TIMEOUT / 4
+    if (sessionTimeout === undefined)
+      return outlastsElections ? OFFLINE_TIMEOUT : SESSION_TIMEOUT / 4
     return Math.max(MIN_OFFLINE_TIMEOUT, sessionTimeout / 4, this.#extension.ms)
   }
 

@@ -1,6 +1,7 @@
 import { defer, tap, type Observable } from 'rxjs'
 import { Timeout } from 'rxraft'
 import type { Result } from '../protocol.ts'
+import { SINCE, type Rule } from '../rules.ts'
 import { oldRules } from './oldServers.ts'
 
 /** A cluster that can switch its rules does so within about half as many commits. */
@@ -24,9 +25,9 @@ export class UpgradeAttempts {
   }
 
   /** The error of a call that has waited in vain for `ms`. */
-  errorAfter(ms: number, wanted: number): Error {
-    const failures = this.#failuresOf(wanted)
-    if (failures >= ENOUGH_PROBES) return oldRules(wanted)
+  errorAfter(ms: number, rule: Rule): Error {
+    const failures = this.#failuresOf(SINCE[rule])
+    if (failures >= ENOUGH_PROBES) return oldRules(rule)
     const reason = 'the cluster has not yet switched to the rules that this call needs'
     return new Timeout(ms, 'none', failures > 0 ? reason : undefined)
   }

@@ -1,6 +1,7 @@
 import type { PartContext } from 'rxraft'
 import { checkCommand, command03, command05, command06, command07 } from '../checks.ts'
-import { RULES, type Command, type CommandType, type Result, type ResultOf } from '../protocol.ts'
+import type { Command, CommandType, Result, ResultOf } from '../protocol.ts'
+import { SINCE } from '../rules.ts'
 import { loseJob, releaseJob, setProgress } from './attempts.ts'
 import { noteBlocked, noteBusy, pause } from './attendance.ts'
 import { changeAll, deleteQueue } from './bulk.ts'
@@ -38,13 +39,13 @@ export function applyCommand(
 ): Result {
   const tx = new Transaction(tables, context, isInMemory)
   // Only a sealed log has times, so the first job of `enqueue` need not wait for the switch.
-  if (!tx.isUpgraded && context.now !== undefined)
-    applyRule(tx, { type: 'upgrade', rules: RULES.first })
-  const isCurrent = tx.isUpgraded || command?.type === 'upgrade'
-  if (tx.hasSixthRules || command?.type === 'upgrade') checkCommand(command)
-  else if (tx.hasFifthRules) command07(command, 'command')
-  else if (tx.hasFourthRules) command06(command, 'command')
-  else if (tx.hasThirdRules) command05(command, 'command')
+  if (!tx.allows('commandsOf03') && context.now !== undefined)
+    applyRule(tx, { type: 'upgrade', rules: SINCE.commandsOf03 })
+  const isCurrent = tx.allows('commandsOf03') || command?.type === 'upgrade'
+  if (tx.allows('commandsOf08') || command?.type === 'upgrade') checkCommand(command)
+  else if (tx.allows('commandsOf07')) command07(command, 'command')
+  else if (tx.allows('commandsOf06')) command06(command, 'command')
+  else if (tx.allows('commandsOf05')) command05(command, 'command')
   else if (isCurrent) command03(command, 'command')
   const value = applyRule(tx, isCurrent ? command : asVersion02(command))
   for (const { before, draft } of tx.openQueues()) noteBlocked(tx, before, draft)
@@ -100,7 +101,7 @@ const REMOVING = ['trim', 'expire', 'sweep']
 
 function onTimer(tx: Transaction, subject: TimerSubject): void {
   const name = subject[1]
-  if (tx.hasFifthRules && tx.removedJobs >= PORTION && REMOVING.includes(subject[0]))
+  if (tx.allows('boundedWork') && tx.removedJobs >= PORTION && REMOVING.includes(subject[0]))
     return setTimerAfter(tx, subject, 0)
   switch (subject[0]) {
     case 'sweep':
@@ -137,7 +138,7 @@ function release(
     releaseClaim(tx, claim, false)
     released.push(fence)
   }
-  return tx.isUpgraded ? released : undefined
+  return tx.allows('releasedClaimsInResults') ? released : undefined
 }
 
 function releaseClaim(tx: Transaction, claim: Claim, isLost: boolean): void {

@@ -28,7 +28,7 @@ export const NO_TOTALS: QueueTotals = {
 }
 
 export function addTotals(tx: Transaction, queue: QueueRow, tally: Tally): void {
-  if (!tx.isUpgraded) return
+  if (!tx.allows('queueTotals')) return
   const { totals = NO_TOTALS } = queue
   queue.totals = {
     ...totals,
@@ -83,7 +83,7 @@ export function finish(
   if (job.failure !== undefined) done.failure = undefined
   if (job.trace !== undefined) done.trace = undefined
   replaceJob(tx, queue, job, done)
-  const endsNow = job.onceUntil === 'end' || (tx.hasThirdRules && onceFor === 0)
+  const endsNow = job.onceUntil === 'end' || (tx.allows('onceForZero') && onceFor === 0)
   releaseOnce(tx, queue.name, job, endsNow ? undefined : onceFor)
   return 'done'
 }
@@ -100,14 +100,14 @@ function fail(
 ): ReportedState {
   const errors = job.errors + 1
   const state = isFinal || isLastAttempt(job) ? 'failed' : 'delayed'
-  const details = tx.isUpgraded && {
+  const details = tx.allows('jobDetails') && {
     failure: failure && copyBytes(failure),
     ...(state === 'failed' && { order: ++queue.lastOrder, finishedAt: at }),
   }
   replaceJob(tx, queue, job, { ...job, state, session: undefined, errors, error, ...details })
   if (state === 'failed' && job.onceUntil === 'end') releaseOnce(tx, queue.name, job)
   if (state === 'delayed') setTimerAfter(tx, ['job', queue.name, job.id], retryAfter)
-  else if (tx.hasSecondRules) {
+  else if (tx.allows('troubleReports')) {
     const { totals = NO_TOTALS } = queue
     queue.totals = { ...totals, failures: (totals.failures ?? 0) + 1 }
     tx.report({ kind: 'failed', queue: queue.name, id: job.id, detail: excerptOf(error) })
@@ -139,10 +139,10 @@ export function releaseJob(tx: Transaction, name: string, id: number): void {
 export function loseJob(tx: Transaction, name: string, id: number): void {
   const job = tx.tables.jobs.get([name, id])!
   const queue = tx.queue(name)
-  const { maxLosses = tx.isUpgraded ? MAX_LOSSES : MAX_LOSSES_02 } = job
+  const { maxLosses = tx.allows('maxLosses') ? MAX_LOSSES : MAX_LOSSES_02 } = job
   const losses = job.losses + 1
   addTotals(tx, queue, { ...NO_TOTALS, losses: 1 })
-  if (tx.hasSecondRules) {
+  if (tx.allows('troubleReports')) {
     queue.lostAt = tx.clock.wall
     const worker = tx.tables.sessions.get([job.session!])?.label
     tx.report({ kind: 'lost', queue: name, id, detail: excerptOf(worker) })
@@ -154,7 +154,7 @@ export function loseJob(tx: Transaction, name: string, id: number): void {
     return trim(tx, queue)
   }
   const lost = { ...job, session: undefined, losses }
-  if (!tx.isUpgraded) return replaceJob(tx, queue, job, { ...lost, state: 'waiting' })
+  if (!tx.allows('suspects')) return replaceJob(tx, queue, job, { ...lost, state: 'waiting' })
   const strongFrom = Math.min(2, maxLosses - 1)
   if (losses < strongFrom)
     return replaceJob(tx, queue, job, { ...lost, state: 'waiting', suspicion: 'weak' })

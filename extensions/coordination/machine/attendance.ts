@@ -13,7 +13,7 @@ const MAX_TICK_GAP = 300_000
 const isTracked = (
   tx: Transaction,
   { schedules = 0, hasCronJobs = false }: Readonly<QueueRow>,
-): boolean => (schedules > 0 || hasCronJobs) && tx.hasFifthRules
+): boolean => (schedules > 0 || hasCronJobs) && tx.allows('queueOutages')
 
 const serverTime = ({ clock: { wall = 0 } }: Transaction, { lastDue = 0 }: QueueRow): number =>
   Math.max(wall, lastDue)
@@ -65,7 +65,7 @@ export function noteAnswer(tx: Transaction, queue: QueueRow, wantsMore: boolean)
 
 /** An attempt, or the window of a limit, has ended without a request. */
 export function noteBusy(tx: Transaction, name: string): void {
-  const queue = tx.hasFifthRules ? tx.tables.queues.get([name]) : undefined
+  const queue = tx.allows('queueOutages') ? tx.tables.queues.get([name]) : undefined
   if (queue && isTracked(tx, queue)) tx.queue(name).busyUntil = serverTime(tx, queue)
 }
 
@@ -87,12 +87,12 @@ const isTickGap = ({ from, to }: Outage): boolean => to - from > MAX_TICK_GAP
 
 export function noteTick(tx: Transaction, wall = 0): void {
   const tickGap = { from: tx.clock.wall ?? 0, to: wall }
-  if (tx.hasFifthRules && isTickGap(tickGap)) tx.counters = { ...tx.counters, tickGap }
+  if (tx.allows('queueOutages') && isTickGap(tickGap)) tx.counters = { ...tx.counters, tickGap }
 }
 
 export function pause(tx: Transaction, { name, isPaused, at }: Command<'pause'>): undefined {
   const queue = tx.queue(name)
-  if (tx.hasFifthRules && isPaused !== queue.isPaused) {
+  if (tx.allows('queueOutages') && isPaused !== queue.isPaused) {
     const time = at ?? serverTime(tx, queue)
     if (!isPaused) queue.outages = outagesWith(queue, { from: queue.pausedAt ?? 0, to: time })
     queue.pausedAt = isPaused ? time : undefined

@@ -3,7 +3,7 @@
 import type { Call } from '../protocol.ts'
 import type { QueueRow } from './tables.ts'
 
-/** It costs little if so few ask in vain, so they wait only briefly for a dead one. The fifth rules wake them all. */
+/** It costs little if so few ask in vain, so they wait only briefly for a dead one. Without the rule `callFewWorkers`, a job wakes them all. */
 const FEW_WORKERS = 3
 
 export const hasFewWorkers = ({ idle = [] }: QueueRow): boolean => idle.length <= FEW_WORKERS

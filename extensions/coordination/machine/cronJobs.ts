@@ -1,4 +1,4 @@
-// Which firings of `repeat` and `schedule(…).run` run, under the fifth rules. Their options come with each command.
+// Which firings of `repeat` and `schedule(…).run` run, with the rule `cronJobs`. Their options come with each command.
 
 import { queueOfRuns, type Command, type DroppedFirings } from '../protocol.ts'
 import { outagesAt } from './attendance.ts'

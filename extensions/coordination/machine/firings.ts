@@ -1,4 +1,4 @@
-// Which firings of a stored schedule run, under the fifth rules: `overlap` decides when a firing could start, and `missed` until it does.
+// Which firings of a stored schedule run, with the rules `overlapAtStart` and `missedUntilStart`: `overlap` decides when a firing could start, and `missed` until it does.
 
 import { MIN_OUTAGE } from '../outages.ts'
 import type { DroppedFirings, Timing } from '../protocol.ts'
@@ -177,7 +177,7 @@ export function admit(
 }
 
 const scheduleOf = (tx: Transaction, { name }: QueueRow, job: JobRow): Row | undefined =>
-  tx.hasFifthRules && isDroppable(job)
+  tx.allows('missedUntilStart') && isDroppable(job)
     ? tx.tables.storedSchedules.get([name, job.firing!.schedule])
     : undefined
 

@@ -1,6 +1,7 @@
 // How many stored schedules fit. The heaps of the servers are in the state, so that all refuse the same command.
 
-import { RULES, type Command, type EncodedSchedule } from '../protocol.ts'
+import type { Command, EncodedSchedule } from '../protocol.ts'
+import { allows } from '../rules.ts'
 import type { Counters, JobRow, QueueRow, StoredScheduleRow } from './tables.ts'
 import type { Transaction } from './transaction.ts'
 
@@ -38,7 +39,7 @@ const reservedFor = (row: Row): number => (row ? (row.cost ?? SCHEDULE_BYTES + J
 
 export function reserve(tx: Transaction, old: Row, row: Row): void {
   const more = reservedFor(row) - reservedFor(old)
-  if (tx.hasFifthRules && more !== 0)
+  if (tx.allows('scheduleMemory') && more !== 0)
     tx.counters = { ...tx.counters, scheduleBytes: tx.counters.scheduleBytes! + more }
 }
 
@@ -79,8 +80,8 @@ export function isPiledUp(
 
 /** Call it before the switch. */
 export function noteHeap(tx: Transaction, { rules, heap }: Command<'upgrade'>): void {
-  if (rules < RULES.fifth) return
-  if (!tx.hasFifthRules) {
+  if (!allows(rules, 'scheduleMemory')) return
+  if (!tx.allows('scheduleMemory')) {
     const count = tx.tables.queues.scan([]).reduce((sum, { schedules = 0 }) => sum + schedules, 0)
     tx.counters = { ...tx.counters, scheduleBytes: count * (SCHEDULE_BYTES + JOB_BYTES) }
   }

@@ -226,7 +226,7 @@ export function releaseRemoved(
   tx.tables.claims.delete([session, 'removed', fence])
   // An open queue wakes its workers if the command frees a slot.
   if (tx.tables.queues.get([name])?.maxRunning !== undefined) tx.queue(name)
-  if (tx.hasFourthRules) tx.tables.keptSlots.delete([name, fence])
+  if (tx.allows('maxRunning')) tx.tables.keptSlots.delete([name, fence])
   if (key !== undefined) freeKey(tx, name, key, order)
 }
 
@@ -237,7 +237,7 @@ function freeKey(tx: Transaction, name: string, key: string, order: number): voi
   if (job?.state !== 'blocked') return
   const queue = tx.queue(name)
   // At the end of the line, so that keys take turns.
-  const place = tx.isUpgraded && { place: ++queue.lastOrder }
+  const place = tx.allows('keysTakeTurns') && { place: ++queue.lastOrder }
   replaceJob(tx, queue, job, { ...job, state: 'waiting', ...place })
 }
 

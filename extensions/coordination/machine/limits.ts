@@ -23,7 +23,7 @@ export function leftInWindow(tx: Transaction, key: WindowKey, { max }: Rate): nu
 
 /** A queue has one window, which a worker with a longer `per` may have opened before a deploy. */
 export function shortenWindow(tx: Transaction, key: WindowKey, { per }: Rate): void {
-  if (tx.hasThirdRules && timeLeft(tx, tx.tables.timers.get(key)) > Math.ceil(per))
+  if (tx.allows('shortenWindows') && timeLeft(tx, tx.tables.timers.get(key)) > Math.ceil(per))
     setTimerAfter(tx, key, per)
 }
 
@@ -47,7 +47,9 @@ export function windowOf(
 export function deleteLimit(tx: Transaction, { name, isPrefix }: Command<'deleteLimit'>): Portion {
   const { timers } = tx.tables
   // Earlier rules read all windows to take the oldest, and so take a larger portion.
-  const [portion, most] = tx.hasFifthRules ? [PORTION, PORTION + 1] : [10 * PORTION, undefined]
+  const [portion, most] = tx.allows('boundedWork')
+    ? [PORTION, PORTION + 1]
+    : [10 * PORTION, undefined]
   const open = isPrefix
     ? timers.scanNames(['limit'], name, most)
     : timers.scan(['limit', name], most)
@@ -59,7 +61,9 @@ export function deleteLimit(tx: Transaction, { name, isPrefix }: Command<'delete
 export function limit(tx: Transaction, command: Command<'limit'>): ResultOf<'limit'> {
   // `windowOf` must not choose a window of version 0.2 that is over.
   closeIfOver(tx, ['limit', command.name])
-  const key = tx.isUpgraded ? windowOf(tx.tables, command) : (['limit', command.name] as const)
+  const key = tx.allows('windowPerDuration')
+    ? windowOf(tx.tables, command)
+    : (['limit', command.name] as const)
   const left = leftInWindow(tx, key, command)
   const allowed = command.cost <= left
   if (allowed) useWindow(tx, key, command, command.cost)
@@ -68,7 +72,7 @@ export function limit(tx: Transaction, command: Command<'limit'>): ResultOf<'lim
   const result = allowed
     ? { allowed, left: left - command.cost, retryAfter: 0 }
     : { allowed, left, retryAfter: resetAfter }
-  return tx.hasThirdRules && timer ? { ...result, resetAfter, window: timer.number } : result
+  return tx.allows('refunds') && timer ? { ...result, resetAfter, window: timer.number } : result
 }
 
 /** The number of its timer names a window, so that a late refund takes nothing from the next one. */

@@ -11,7 +11,7 @@ export const keyOf = ({ name, timing, job }: Row): string | undefined =>
 export function startOvertaking(tx: Transaction, old: Row | undefined, row: Row): Row {
   const { delayed, lastId } = tx.queue(row.queue)
   const mayBeShorter = old === undefined || (row.job.delay ?? 0) < (old.job.delay ?? 0)
-  if (!tx.hasFifthRules || delayed === 0 || !mayBeShorter) return row
+  if (!tx.allows('overtaking') || delayed === 0 || !mayBeShorter) return row
   // The search begins behind the finished jobs.
   const key = keyOf(old ?? row)
   const [first = old?.openFrom ?? 0] =

@@ -1,15 +1,15 @@
 import { checkQuery } from '../checks.ts'
-import {
-  RULES,
-  type EncodedJob,
-  type JobsQuery as Page,
-  type LockInfo,
-  type LockKind,
-  type Overview,
-  type Query,
-  type QueryResult,
-  type QueueInfo,
+import type {
+  EncodedJob,
+  JobsQuery as Page,
+  LockInfo,
+  LockKind,
+  Overview,
+  Query,
+  QueryResult,
+  QueueInfo,
 } from '../protocol.ts'
+import { allows, type Rule } from '../rules.ts'
 import { addCounts, isHidden, visibleJob } from './hidden.ts'
 import {
   cursorOf,
@@ -65,7 +65,7 @@ function answer(tables: Tables, query: Query): QueryResult | Step {
       return findJob(tables, query.name, query.id)
     case 'jobByOnce': {
       const { clock, rules = 0 } = countersOf(tables)
-      const state = { tables, clock, hasThirdRules: rules >= RULES.third }
+      const state = { tables, clock, allows: (rule: Rule) => allows(rules, rule) }
       return findJob(tables, query.name, idByOnce(state, query.name, query.once))
     }
     case 'jobs':

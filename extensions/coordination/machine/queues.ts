@@ -28,7 +28,7 @@ export function addJob(
   const { name } = queue
   const known = once === undefined ? undefined : idByOnce(tx, name, once)
   if (known !== undefined) {
-    if (!tx.hasThirdRules || job.replace !== true) return known
+    if (!tx.allows('replace') || job.replace !== true) return known
     const state = tx.tables.jobs.get([name, known])?.state
     if (state !== 'running' && state !== 'done') removeJob(tx, name, known)
   }
@@ -36,14 +36,14 @@ export function addJob(
   const id = ++queue.lastId
   const state = delay > 0 ? 'delayed' : readyState(tx, name, id, key)
   const row = rowOf(job, { id, state, order: ++queue.lastOrder, addedAt: at })
-  if (tx.hasSecondRules && isTrace(job.trace)) row.trace = job.trace
-  if (tx.hasThirdRules && job.onceUntil !== undefined) row.onceUntil = job.onceUntil
+  if (tx.allows('traces') && isTrace(job.trace)) row.trace = job.trace
+  if (tx.allows('onceUntil') && job.onceUntil !== undefined) row.onceUntil = job.onceUntil
   if (scheduled !== undefined) Object.assign(row, scheduled)
   replaceJob(
     tx,
     queue,
     undefined,
-    tx.isUpgraded ? row : without(row, 'addedAt', 'startedAt', 'finishedAt'),
+    tx.allows('jobDetails') ? row : without(row, 'addedAt', 'startedAt', 'finishedAt'),
   )
   if (once !== undefined) assignOnce(tx, name, once, id)
   if (delay > 0) setTimerAfter(tx, ['job', name, id], delay)
@@ -54,8 +54,9 @@ export function addJob(
 const RESTORED_INDEX = 2 ** 40
 
 /** The lost cluster went on after its backup, and its ids may be keys in other systems. */
-function skipLostIds({ isUpgraded, position: { index } }: Transaction, queue: QueueRow): void {
-  if (!isUpgraded || index < RESTORED_INDEX) return
+function skipLostIds(tx: Transaction, queue: QueueRow): void {
+  const { index } = tx.position
+  if (!tx.allows('skipLostIds') || index < RESTORED_INDEX) return
   queue.lastId = Math.max(queue.lastId, index - 1)
   queue.lastOrder = Math.max(queue.lastOrder, queue.lastId)
 }
@@ -122,20 +123,20 @@ export function endDelay(tx: Transaction, name: string, id: number): void {
 
 /** A worker takes jobs faster than ticks end their delays. */
 export function endDueDelays(tx: Transaction, { name, delayed }: QueueRow, most: number): void {
-  if (!tx.hasThirdRules || delayed === 0 || most === 0) return
+  if (!tx.allows('dueTimes') || delayed === 0 || most === 0) return
   for (const id of dueJobs(tx, name, most)) endDelay(tx, name, id)
 }
 
-/** The first rules accept a retry with any `at`, so no check has seen it. */
-const readyAt = ({ hasSecondRules, clock }: Transaction, at?: number) =>
-  hasSecondRules && { readyAt: Number.isSafeInteger(at) ? at : clock.wall }
+/** The rule `commandsOf03` accepts a retry with any `at`, so no check has seen it. */
+const readyAt = (tx: Transaction, at?: number) =>
+  tx.allows('readyAt') && { readyAt: Number.isSafeInteger(at) ? at : tx.clock.wall }
 
 export function retryJob(tx: Transaction, name: string, id: number, at?: number): boolean {
   const job = visibleJob(tx.tables, name, id)
   if (job?.state !== 'failed') return false
   const queue = tx.queue(name)
   const state = readyState(tx, name, id, job.key)
-  const cleared = tx.isUpgraded && { place: undefined, finishedAt: undefined }
+  const cleared = tx.allows('jobDetails') && { place: undefined, finishedAt: undefined }
   replaceJob(tx, queue, job, {
     ...job,
     state,

@@ -36,9 +36,9 @@ function placeOf(known: ScheduleRow, command: Subscriber, time: number): ResultO
   return gap ? { after: Math.max(gap[0], time), isBehind: true } : { after: known.after }
 }
 
-/** The gaps of a row that moves on to `after`. Only the third rules keep them. */
+/** The gaps of a row that moves on to `after`. */
 function gapsUpTo(tx: Transaction, known: ScheduleRow | undefined, after: number) {
-  if (!tx.hasThirdRules) return undefined
+  if (!tx.allows('scheduleGaps')) return undefined
   const gaps = known?.gaps?.filter(([, end]) => end <= after) ?? []
   const hasLeapt = known?.next === undefined || after > known.next
   return { gaps: hasLeapt ? withGap(gaps, [known?.after ?? 0, after]) : gaps }
@@ -84,7 +84,7 @@ export function fire(tx: Transaction, command: Command<'fire'>): ResultOf<'fire'
   })
   const { skipped, add } = command
   // Otherwise another subscriber has fired since then.
-  if (tx.hasFifthRules && skipped && skipped.after === known?.after)
+  if (tx.allows('droppedCounts') && skipped && skipped.after === known?.after)
     countDropped(tx, name, add && tx.queue(add.queue), 'missed', skipped.count)
   return grant(tx, command)
 }
@@ -105,7 +105,7 @@ function fireInGap(
 function grant(tx: Transaction, command: Command<'fire'>) {
   const { due, add, unlessBusy = false, at, timing } = command
   const queue = add && tx.queue(add.queue)
-  if (queue && timing && tx.hasFifthRules) addCronJob(tx, queue, command)
+  if (queue && timing && tx.allows('cronJobs')) addCronJob(tx, queue, command)
   else if (queue && !(unlessBusy && isBusy(queue))) addJob(tx, queue, add.job, at)
   return { after: due, fence: tx.nextFence() }
 }

@@ -74,7 +74,7 @@ export function renew(tx: Transaction, session: SessionInfo): ResultOf<'renew'> 
   return {
     held: fences('held'),
     waiting: fences('waiting'),
-    ...(tx.isUpgraded && { removed: fences('removed') }),
+    ...(tx.allows('removedClaimsInResults') && { removed: fences('removed') }),
   }
 }
 

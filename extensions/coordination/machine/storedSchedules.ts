@@ -117,7 +117,7 @@ export function setSchedule(tx: Transaction, command: SetSchedule): ResultOf<'se
     lastJobId,
     firedUpTo,
     gaps,
-    ...(tx.hasFifthRules && { cost: costOf({ name, timing, job }) }),
+    ...(tx.allows('scheduleMemory') && { cost: costOf({ name, timing, job }) }),
   }
   if (!fits(tx, old, row)) return null
   replaceSchedule(tx, old, startOvertaking(tx, old, row))
@@ -144,7 +144,8 @@ export function runSchedule(
   const row = withJob(tx, overtake(tx, old), Math.max(at, (old.last ?? 0) + 1), at)
   replaceSchedule(tx, old, row)
   const key = [name, row.lastJobId]
-  if (tx.hasFifthRules) tx.tables.jobs.set(key, { ...tx.tables.jobs.get(key)!, isRequested: true })
+  if (tx.allows('missedUntilStart'))
+    tx.tables.jobs.set(key, { ...tx.tables.jobs.get(key)!, isRequested: true })
   return row.lastJobId
 }
 
@@ -160,7 +161,7 @@ export function advanceSchedules(
     const old = tx.tables.storedSchedules.get(key)!
     const used = fires ? useTime(old, after) : undefined
     let moved: Row = { ...old, after, next, ...used }
-    if (tx.hasFifthRules)
+    if (tx.allows('droppedCounts'))
       moved = withDropped(tx, withDropped(tx, moved, 'missed', missed), 'replaced', replaced)
     replaceSchedule(
       tx,
@@ -188,7 +189,7 @@ function useTime(
 }
 
 function withFiring(tx: Transaction, old: Row, due: number, at: number): Row {
-  if (!tx.hasFifthRules) return withJob(tx, old, due, at)
+  if (!tx.allows('overlapAtStart')) return withJob(tx, old, due, at)
   tx.queue(old.queue).lastDue = due
   const { value, delay = 0 } = old.job
   const { jobs, from } = openJobs(tx, old)
@@ -210,7 +211,7 @@ function withJob(tx: Transaction, row: Row, due: number, at: number): Row {
   if (timing.overlap !== 'skip') return withNewJob(tx, row, { due, at }, openFrom || undefined)
   if (isInTheWay(tx.tables.jobs.get([queue, lastJobId]))) return row
   // The latest job may have been dropped at the end of its delay.
-  const open = tx.hasFifthRules ? openJobs(tx, row).jobs.at(-1) : undefined
+  const open = tx.allows('overlapAtStart') ? openJobs(tx, row).jobs.at(-1) : undefined
   return open ? { ...row, lastJobId: open.id } : withNewJob(tx, row, { due, at })
 }
 
@@ -223,7 +224,7 @@ function withNewJob(
   const { queue, name } = row
   const key = keyOf(row)
   const job = key === undefined ? row.job : { key, ...row.job }
-  const crowd = tx.hasFifthRules ? crowding(tx, row) : undefined
+  const crowd = tx.allows('scheduleJobCounts') ? crowding(tx, row) : undefined
   const delay = (job.delay ?? 0) - (at - firedAt)
   const lastJobId = addJob(tx, tx.queue(queue), { ...job, delay }, at, {
     ...(firedAt < at && { firedAt }),

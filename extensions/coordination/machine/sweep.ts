@@ -28,7 +28,7 @@ function removeAll(tx: Transaction, name: string, ids: number[]): void {
 export function removeJobsOf(tx: Transaction, name: string, schedule: string): void {
   const { tables } = tx
   const key = [name, schedule]
-  if (!tx.hasFifthRules) return removeAll(tx, name, tables.scheduledJobs.scan(key))
+  if (!tx.allows('boundedWork')) return removeAll(tx, name, tables.scheduledJobs.scan(key))
   const ids = tables.scheduledJobs.scan(key, JOBS_PER_SWEEP)
   removeAll(tx, name, ids)
   if (ids.length < JOBS_PER_SWEEP) return

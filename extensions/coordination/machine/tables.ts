@@ -40,9 +40,9 @@ interface Rows {
   timers: Timer
   /** `[0, number]` until a tick starts the timer, then `[1, due, number]` */
   timerOrder: Timer
-  /** `[...lane, ...key in timerOrder]`, for timers that were set under the second rules: see `timers.ts`. */
+  /** `[...lane, ...key in timerOrder]`, for timers that were set with the rule `timerLanes`: see `timers.ts`. */
   laneOrder: Timer
-  /** `[upTo]`, while a tick of the third rules has left timers that it knew. */
+  /** `[upTo]`, with the rule `dueTimes`, while a tick has left timers that it knew. */
   timerStarts: TimerStart
   /** `[session]` */
   sessions: SessionRow
@@ -95,7 +95,7 @@ export interface StoredScheduleRow
   readonly openFrom?: number
   /** The ids among which jobs may still wait for a former delay, and are not yet marked. */
   readonly overtakes?: readonly [from: number, to: number] | undefined
-  /** The number of its jobs under the fifth rules. */
+  /** The number of its jobs, with the rule `scheduleJobCounts`. */
   readonly added?: number
   readonly isCrowded?: boolean
   /** Its part of `scheduleBytes`. */
@@ -160,12 +160,12 @@ export interface Counters {
   readonly lastDeletedId?: number
   /** The version of all absent shared values: the index of the latest deletion. */
   readonly absentVersion?: number
-  /** Under the third rules, the number of the latest timer that a tick has known. */
+  /** With the rule `dueTimes`, the number of the latest timer that a tick has known. */
   readonly knownTimers?: number
   /** The latest long time without a tick. */
   readonly tickGap?: Outage
   readonly heaps?: readonly (readonly [server: string, bytes: number])[]
-  /** Under the fifth rules, the memory that all stored schedules take once they have fired. */
+  /** With the rule `scheduleMemory`, the memory that all stored schedules take once they have fired. */
   readonly scheduleBytes?: number
   /** The memory of their jobs that wait. Counted once a heap is known. */
   readonly waitingBytes?: number
@@ -331,9 +331,9 @@ export interface JobRow {
   readonly finishedAt?: number | undefined
   /** When its latest delay ended, or an operator retried it. */
   readonly readyAt?: number | undefined
-  /** Under the second rules, until the job is done. */
+  /** With the rule `traces`, until the job is done. */
   readonly trace?: string | undefined
-  /** Under the third rules. */
+  /** With the rule `onceUntil`. */
   readonly onceUntil?: OnceUntil
   /** For the job of a stored schedule. */
   readonly firing?: { readonly schedule: string; readonly due: number }

@@ -5,13 +5,13 @@ import type { Transaction } from './transaction.ts'
 
 /** A tick starts and fires at most this many timers, so that no command takes long. */
 const TIMERS_PER_TICK = 1000
-/** Under the second rules, it fires this many in the order of their times, and about as many by lanes. A job waits behind several ticks. */
+/** With the rule `timerLanes`, it fires this many in the order of their times, and about as many by lanes. A job waits behind several ticks. */
 const TIMERS_PER_TURN = 50
 /** It starts more than it fires, because that is cheap, and a timer that starts late fires late. */
 const STARTS_PER_TURN = 250
-/** Under the third rules, it also starts and fires as many as were set since the previous tick, up to this many. So it keeps up with any callers. */
+/** With the rule `ticksKeepUp`, it also starts and fires as many as were set since the previous tick, up to this many. So it keeps up with any callers. */
 const MAX_EXTRA = 5000
-/** Under the fifth rules, it serves the lanes of this many queues. */
+/** With the rule `boundedWork`, it serves the lanes of this many queues. */
 const QUEUES_PER_TICK = 256
 /** New timers within this many ms share the tick that starts them. */
 const START_INTERVAL = 10
@@ -53,16 +53,18 @@ function setTimer(tx: Transaction, subject: TimerSubject, isStarted: boolean, ti
   tx.clock = { ...tx.clock, timers: timers + 1, wakeAt: Math.min(wakeAt, neededAt) }
 }
 
-function store({ tables, hasSecondRules }: Transaction, timer: Timer): void {
+function store(tx: Transaction, timer: Timer): void {
+  const { tables } = tx
   tables.timers.set(timer.subject, timer)
   tables.timerOrder.set(orderOf(timer), timer)
-  const lane = hasSecondRules && laneOf(timer.subject)
+  const lane = tx.allows('timerLanes') && laneOf(timer.subject)
   if (lane) tables.laneOrder.set([...lane, ...orderOf(timer)], timer)
 }
 
-function unlist({ tables, hasSecondRules }: Transaction, timer: Timer): void {
+function unlist(tx: Transaction, timer: Timer): void {
+  const { tables } = tx
   tables.timerOrder.delete(orderOf(timer))
-  const lane = hasSecondRules && laneOf(timer.subject)
+  const lane = tx.allows('timerLanes') && laneOf(timer.subject)
   if (lane) tables.laneOrder.delete([...lane, ...orderOf(timer)])
 }
 
@@ -86,10 +88,11 @@ export function timeLeft({ tables, clock }: Transaction, timer: Timer | undefine
 
 /** Whether the time of a subject is over, although its timer may wait behind others. Earlier rules wait for the timer. */
 export function isOver(
-  { tables, clock, hasThirdRules }: Pick<Transaction, 'tables' | 'clock' | 'hasThirdRules'>,
+  tx: Pick<Transaction, 'tables' | 'clock' | 'allows'>,
   subject: TimerSubject,
 ): boolean {
-  const timer = hasThirdRules ? tables.timers.get(subject) : undefined
+  const { tables, clock } = tx
+  const timer = tx.allows('dueTimes') ? tables.timers.get(subject) : undefined
   return timer !== undefined && dueOf(tables, timer) <= clock.now
 }
 
@@ -120,8 +123,9 @@ export function tick(
   const isDue = ({ time }: Timer): boolean => time <= now
   const start = (timer: Timer): void => {
     unlist(tx, timer)
-    const passed = tx.hasSecondRules && timer.number <= restored ? timeSinceAdding(tx, timer) : 0
-    const due = tx.hasThirdRules ? dueOf(tx.tables, timer) : Infinity
+    const passed =
+      tx.allows('restoredDelays') && timer.number <= restored ? timeSinceAdding(tx, timer) : 0
+    const due = tx.allows('dueTimes') ? dueOf(tx.tables, timer) : Infinity
     const time = Math.min(due, now + Math.max(0, timer.time - passed))
     store(tx, { ...timer, isStarted: true, time })
   }
@@ -131,16 +135,16 @@ export function tick(
   }
   const { knownTimers = 0 } = tx.counters
   const known = Math.min(timers, tx.clock.timers)
-  const extra = tx.hasThirdRules ? Math.max(0, Math.min(known - knownTimers, MAX_EXTRA)) : 0
-  const most = tx.hasSecondRules ? TIMERS_PER_TURN + extra : TIMERS_PER_TICK
-  const mostStarts = tx.hasSecondRules ? STARTS_PER_TURN + extra : TIMERS_PER_TICK
+  const extra = tx.allows('ticksKeepUp') ? Math.max(0, Math.min(known - knownTimers, MAX_EXTRA)) : 0
+  const most = tx.allows('timerLanes') ? TIMERS_PER_TURN + extra : TIMERS_PER_TICK
+  const mostStarts = tx.allows('timerLanes') ? STARTS_PER_TURN + extra : TIMERS_PER_TICK
   timerOrder.scan(NEW, mostStarts).filter(isKnown).forEach(start)
   const { servedQueue } = tx.counters
   const queues = () => queuesAfter(tx, servedQueue)
   serveLanes(tx, queues, NEW, isKnown, start)
   serveFirst(timerOrder, STARTED, most, isDue, end)
   serveLanes(tx, queues, STARTED, isDue, end)
-  if (tx.hasThirdRules) noteStart(tx, known)
+  if (tx.allows('dueTimes')) noteStart(tx, known)
   tx.clock = { ...tx.clock, wakeAt: nextTickAt(tx) }
 }
 
@@ -179,7 +183,7 @@ function serveFirst<T>(
 
 /** Many queues take turns, so this notes where the next tick goes on. */
 function queuesAfter(tx: Transaction, name: string | undefined): QueueRow[] {
-  if (!tx.hasFifthRules) return tx.tables.queues.scan([])
+  if (!tx.allows('boundedWork')) return tx.tables.queues.scan([])
   const queues = tx.tables.queues.scan([], QUEUES_PER_TICK, name === undefined ? [] : [name, 0])
   const servedQueue = queues[QUEUES_PER_TICK - 1]?.name
   if (servedQueue !== name) tx.counters = { ...tx.counters, servedQueue }
@@ -195,7 +199,7 @@ function serveLanes(
   serve: (timer: Timer) => void,
 ): void {
   const { timerOrder, laneOrder } = tx.tables
-  if (!tx.hasSecondRules || !timerOrder.scan(stage, 1).some(isReady)) return
+  if (!tx.allows('timerLanes') || !timerOrder.scan(stage, 1).some(isReady)) return
   const ofQueues = queues().flatMap(({ name, delayed }) => (delayed > 0 ? [['job', name]] : []))
   const heads = [...SHARED_LANES.map((type) => [type]), ...ofQueues]
     .flatMap((lane) => laneOrder.scan([...lane, ...stage], 1))

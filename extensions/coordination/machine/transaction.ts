@@ -1,13 +1,6 @@
 import type { Position } from 'rxraft'
-import {
-  RULES,
-  type Change,
-  type Clock,
-  type QueueEvent,
-  type Result,
-  type Topics,
-  type Trouble,
-} from '../protocol.ts'
+import type { Change, Clock, QueueEvent, Result, Topics, Trouble } from '../protocol.ts'
+import { SINCE, type Rule } from '../rules.ts'
 import { callAfter, hasFewWorkers, workersToCall } from './calls.ts'
 import type { Counters, QueueRow, Tables } from './tables.ts'
 
@@ -91,34 +84,9 @@ export class Transaction {
     this.#fence = this.#before.fence
   }
 
-  /** False under the rules of version 0.2. */
-  get isUpgraded(): boolean {
-    return this.counters.rules !== undefined
-  }
-
-  /** False while servers of release "0.2 with replicas" may apply the same log. */
-  get hasSecondRules(): boolean {
-    return (this.counters.rules ?? 0) >= RULES.second
-  }
-
-  /** False while servers of version 0.3 may apply the same log. */
-  get hasThirdRules(): boolean {
-    return (this.counters.rules ?? 0) >= RULES.third
-  }
-
-  /** False while servers of version 0.5 may apply the same log. */
-  get hasFourthRules(): boolean {
-    return (this.counters.rules ?? 0) >= RULES.fourth
-  }
-
-  /** False while servers of version 0.6 may apply the same log. */
-  get hasFifthRules(): boolean {
-    return (this.counters.rules ?? 0) >= RULES.fifth
-  }
-
-  /** False while servers of version 0.7 may apply the same log. */
-  get hasSixthRules(): boolean {
-    return (this.counters.rules ?? 0) >= RULES.sixth
+  /** False while servers that lack the rule may apply the same log. */
+  allows(rule: Rule): boolean {
+    return (this.counters.rules ?? 0) >= SINCE[rule]
   }
 
   /** Never below the index, so fences skip ahead with the log of a recovered cluster. */
@@ -169,7 +137,7 @@ export class Transaction {
 
   /** The workers whose turn it is, if the others can sleep. */
   calledIn(queue: QueueRow): readonly string[] | undefined {
-    return this.hasSixthRules || (this.hasFifthRules && !hasFewWorkers(queue))
+    return this.allows('callFewWorkers') || (this.allows('callWorkers') && !hasFewWorkers(queue))
       ? workersToCall(queue, () => freeSlots(this.tables, queue))
       : undefined
   }
@@ -183,7 +151,7 @@ export class Transaction {
     const isForAll = called === undefined || suspectsIn(before) > 0
     const wakeUp =
       (isForAll && (hasNewSlot || wakesWorkers(before, draft))) ||
-      callAfter(before, draft, this.hasSixthRules)
+      callAfter(before, draft, this.allows('callFewWorkers'))
     if (wakeUp) this.publish('queue', draft.name, wakeUp)
   }
 

@@ -33,7 +33,7 @@ const MAX_DROPPED = 256
 export function work(tx: Transaction, command: Command<'work'>): ResultOf<'work'> {
   const { name, reports, limit, wants, skipsSuspects = false } = command
   const queue = tx.queue(name)
-  const worker = workerName(command.session.id, tx.hasFifthRules ? command.worker : 0)
+  const worker = workerName(command.session.id, tx.allows('callWorkers') ? command.worker : 0)
   noteRequest(tx, queue, command)
   const tally = { ...NO_TOTALS }
   const states = reports.map((report) => finish(tx, queue, command, report, tally))
@@ -49,7 +49,7 @@ export function work(tx: Transaction, command: Command<'work'>): ResultOf<'work'
   const jobs = count > 0 && hasWork(queue) ? take(tx, queue, command, count, tally) : []
   if (limit !== undefined) useWindow(tx, ['rate', name], limit, jobs.length)
   if (reports.length + jobs.length > 0) addTotals(tx, queue, tally)
-  if (tx.hasFifthRules) queue.isLimited = jobs.length >= left
+  if (tx.allows('callWorkers')) queue.isLimited = jobs.length >= left
   noteAnswer(tx, queue, jobs.length < most)
   const hasMore = (skipsSuspects ? hasOrdinaryWork : hasWork)(queue) && jobs.length < allowed
   if (wants === undefined) return { states, jobs, hasMore }
@@ -57,7 +57,7 @@ export function work(tx: Transaction, command: Command<'work'>): ResultOf<'work'
   if (queue.called && wants === 'all' && jobs.length > 0) tx.publish('queue', name, true)
   queue.idle = lineAfter(queue, command, worker, jobs.length)
   const rest = hasMore && describeRest(tx, queue, worker, skipsSuspects)
-  const isBehind = tx.hasSixthRules && queue.idle.length > 0 && queue.idle[0] !== worker
+  const isBehind = tx.allows('requestsAhead') && queue.idle.length > 0 && queue.idle[0] !== worker
   return { states, jobs, hasMore, ...rest, ...(isBehind && { isBehind }) }
 }
 
@@ -77,7 +77,7 @@ function describeRest(
 
 /** The worker nearest to the leader always asks first. So deal the jobs out to all idle workers, like cards. */
 function shareOf(
-  { hasSixthRules }: Transaction,
+  tx: Transaction,
   { waiting, suspects = 0, idle = [] }: QueueRow,
   { wants, reports, skipsSuspects, isAhead }: Command<'work'>,
   worker: string,
@@ -91,7 +91,9 @@ function shareOf(
   if (wants === 'all' || (reports.length > 0 && ready <= slots)) return ready
   const line = idle.includes(worker) ? idle : [...idle, worker]
   const share = Math.ceil((Math.min(ready, slots) - line.indexOf(worker)) / line.length)
-  return hasSixthRules && isAhead === true ? Math.max(share, Math.min(ready, 1)) : share
+  return tx.allows('requestsAhead') && isAhead === true
+    ? Math.max(share, Math.min(ready, 1))
+    : share
 }
 
 function lineAfter(
@@ -175,7 +177,7 @@ function take(
       fence,
       attempt,
     }
-    if (tx.isUpgraded) running.startedAt = at
+    if (tx.allows('jobDetails')) running.startedAt = at
     if (job.suspicion === 'weak') running.suspicion = undefined
     if (attempt === 1) {
       tally.started++
@@ -188,11 +190,11 @@ function take(
   return taken
 }
 
-function takenJob({ hasThirdRules }: Transaction, job: JobRow): TakenJob {
+function takenJob(tx: Transaction, job: JobRow): TakenJob {
   const { id, fence, attempt, value, key, trace, firing } = job
   if (firing)
     return [id, fence, attempt, value, key, trace, isLastAttempt(job), firing.due, firing.schedule]
-  if (hasThirdRules) return [id, fence, attempt, value, key, trace, isLastAttempt(job)]
+  if (tx.allows('isLastAttempt')) return [id, fence, attempt, value, key, trace, isLastAttempt(job)]
   const fields = [id, fence, attempt, value, key] as const
   return trace === undefined ? fields : [...fields, trace]
 }

@@ -4,16 +4,16 @@ import { beginningOf, timetableOf } from '../client/timetable.ts'
 import {
   beginsAtOnce,
   NO_NEXT,
-  RULES,
   UNPLANNED,
   type Advance,
   type DueSchedule,
   type Timing,
 } from '../protocol.ts'
+import { allows } from '../rules.ts'
 
 /** Whether only the latest of the times that wait together runs. */
 export const keepsOneJob = ({ overlap, missed }: Timing, rules: number): boolean =>
-  overlap === 'skip' && (missed !== 'all' || rules < RULES.fifth)
+  overlap === 'skip' && (missed !== 'all' || !allows(rules, 'overlapAtStart'))
 
 /** For a schedule whose `next` has come. `backAt` is the end of its latest outage. Throws `ConfigError` if this server cannot work out its times. */
 export function advanceOf(
@@ -33,7 +33,7 @@ export function advanceOf(
   // A clock that was behind has rewound the schedule, which has not missed the years since then.
   if (next < firedUpTo && firedUpTo <= now) return [...moveTo(firedUpTo), false]
   // A firing is not late before its delay is over.
-  const shift = rules < RULES.fifth ? 0 : delay
+  const shift = allows(rules, 'missedUntilStart') ? delay : 0
   const wanted = timetable.wantedFrom(next, backAt - shift) ?? NO_NEXT
   if (wanted > now) return [...moveTo(now), false, timetable.count(next, wanted)]
   const isOvertaken =

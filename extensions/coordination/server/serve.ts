@@ -27,13 +27,13 @@ import { Observers } from '../observers.ts'
 import {
   isForPart,
   PART,
-  RULES,
   type Call,
   type Command,
   type Result,
   type Topic,
   type Trouble,
 } from '../protocol.ts'
+import { SETS_ON_REQUEST } from '../rules.ts'
 import { compareClocks } from './clocks.ts'
 import { DeathWatch } from './deaths.ts'
 import { Forecasts } from './forecasts.ts'
@@ -136,7 +136,7 @@ class Server {
         take(1),
         switchMap(() => reportHeap(node)),
       ),
-      ...[RULES.fourth, RULES.fifth, RULES.sixth].map((rules) =>
+      ...SETS_ON_REQUEST.map((rules) =>
         upgradeOnRequest(
           node,
           this.#rules$,

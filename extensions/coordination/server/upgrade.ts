@@ -20,25 +20,34 @@ import {
 } from 'rxjs'
 import { heapBytes } from 'rxraft/internal'
 import { isVirtual } from '../ambient.ts'
-import { levelOf, RULES, type Command } from '../protocol.ts'
+import type { Command } from '../protocol.ts'
+import {
+  allows,
+  levelOf,
+  SETS_AT_FIRST_USE,
+  SETS_WITH_LEVEL,
+  SINCE,
+  type RuleSet,
+} from '../rules.ts'
 import { ignoreError, submitTo, type CoordinationNode } from './node.ts'
 
 /** Milliseconds before another attempt. */
 const RETRY_DELAY = 1000
 
 /**
- * Switches the machine to the latest rules, up to the third, that all members have. An earlier release would ignore the switch, so the
- * seal of the same number comes first. The highest one leads, which spares a new cluster the entries of the others.
+ * Switches the machine to the latest of `SETS_AT_FIRST_USE` that all members have. An earlier release would ignore the switch, so the
+ * seal of its level comes first. The highest one leads, which spares a new cluster the entries of the others.
  */
 export function upgradeRules(
   node: CoordinationNode,
   inForce$: BehaviorSubject<number>,
 ): Observable<unknown> {
-  if (allows(node, RULES.fifth)) return upgradeAtLevel(node, inForce$)
-  const sealed = (level: number) => (node.seal?.(level) ?? EMPTY).pipe(map(() => level))
-  const earlier = [RULES.second, RULES.first].filter((rules) => rules > inForce$.value)
-  return merge(...[RULES.third, ...earlier].map(sealed)).pipe(
-    takeWhile((rules) => rules < RULES.third, true),
+  if (hasLevelOf(node, SETS_WITH_LEVEL[0])) return upgradeAtLevel(node, inForce$)
+  const sealed = (set: RuleSet) => (node.seal?.(levelOf(set)) ?? EMPTY).pipe(map(() => set))
+  const [highest] = SETS_AT_FIRST_USE
+  const wanted = SETS_AT_FIRST_USE.filter((set) => set === highest || set > inForce$.value)
+  return merge(...wanted.map(sealed)).pipe(
+    takeWhile((rules) => rules < highest, true),
     concatMap((rules) => switchTo(node, inForce$, rules)),
     retryLater(node),
     mergeWith(upgradeAtLevel(node, inForce$)),
@@ -49,14 +58,14 @@ export function upgradeRules(
 const REQUEST_LIFE = 1000
 
 /**
- * Switches to the fourth or later rules whenever `wanted$` emits. Their seal also ends the way back to the release before, and changes other
- * rules of the cluster. So only an application that uses them gets them.
+ * Switches to one of `SETS_ON_REQUEST` whenever `wanted$` emits. Its seal also ends the way back to the release before, and changes other
+ * rules of the cluster. So only an application that uses the set gets it.
  */
 export const upgradeOnRequest = (
   node: CoordinationNode,
   inForce$: BehaviorSubject<number>,
   wanted$: Observable<unknown>,
-  rules: number = RULES.fourth,
+  rules: RuleSet,
 ): Observable<unknown> =>
   wanted$.pipe(
     exhaustMap(() =>
@@ -74,14 +83,14 @@ export const upgradeOnRequest = (
     ),
   )
 
-const allows = ({ tools }: CoordinationNode, rules: number): boolean =>
+const hasLevelOf = ({ tools }: CoordinationNode, rules: RuleSet): boolean =>
   (tools?.level?.() ?? 0) >= levelOf(rules)
 
 /** Never asks for the seal, so an upgraded cluster keeps its way back. */
-const whenAllowed = (node: CoordinationNode, rules: number): Observable<unknown> =>
+const whenAllowed = (node: CoordinationNode, rules: RuleSet): Observable<unknown> =>
   (node.tools?.steps$ ?? EMPTY).pipe(
     startWith(undefined),
-    filter(() => allows(node, rules)),
+    filter(() => hasLevelOf(node, rules)),
     take(1),
   )
 
@@ -90,19 +99,20 @@ const retryLater = ({ scheduler }: CoordinationNode) =>
 
 const upgradeAtLevel = (node: CoordinationNode, inForce$: Observable<number>) =>
   merge(
-    whenAllowed(node, RULES.fifth).pipe(
-      filter(() => !allows(node, RULES.sixth)),
-      map(() => RULES.fifth),
+    ...SETS_WITH_LEVEL.map((set) =>
+      whenAllowed(node, set).pipe(
+        filter(() => !SETS_WITH_LEVEL.some((later) => later > set && hasLevelOf(node, later))),
+        map(() => set),
+      ),
     ),
-    whenAllowed(node, RULES.sixth).pipe(map(() => RULES.sixth)),
   ).pipe(concatMap((rules) => switchTo(node, inForce$, rules).pipe(retryLater(node))))
 
 /** Tells the machine how large the heap of this server is, and again when the members change. */
 export const reportHeap = (node: CoordinationNode): Observable<unknown> =>
-  whenAllowed(node, RULES.fifth).pipe(
+  whenAllowed(node, SINCE.scheduleMemory).pipe(
     concatMap(() => node.members$ ?? EMPTY),
     filter(() => heapOf(node) !== undefined),
-    switchMap(() => submitUpgrade(node, RULES.fifth).pipe(retryLater(node))),
+    switchMap(() => submitUpgrade(node, SINCE.scheduleMemory).pipe(retryLater(node))),
   )
 
 /** A test in virtual time must do the same on every host. */
@@ -115,11 +125,11 @@ function heapOf({ id, scheduler, members$ }: CoordinationNode): Command<'upgrade
   return bytes < Infinity && members.includes(id) ? { server: id, bytes, members } : undefined
 }
 
-const submitUpgrade = (node: CoordinationNode, rules: number) =>
+const submitUpgrade = (node: CoordinationNode, rules: RuleSet) =>
   defer(() => {
-    const heap = rules >= RULES.fifth && heapOf(node)
+    const heap = allows(rules, 'scheduleMemory') && heapOf(node)
     return submitTo(node, { type: 'upgrade', rules, ...(heap && { heap }) })
   })
 
-const switchTo = (node: CoordinationNode, inForce$: Observable<number>, rules: number) =>
+const switchTo = (node: CoordinationNode, inForce$: Observable<number>, rules: RuleSet) =>
   submitUpgrade(node, rules).pipe(takeUntil(inForce$.pipe(filter((inForce) => inForce >= rules))))

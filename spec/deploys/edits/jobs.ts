@@ -3,7 +3,7 @@ import { coordination, deleteSchedule, enqueue, removeJob, setSchedule } from 'r
 import type { Database } from 'rxraft/machine/sqlite'
 import { insert, migrated, NEXT_VERSION } from '../database.ts'
 import type { AnyMachine, Edit, Feature, Release } from '../edit.ts'
-import { addJob, countJobs, FOURTH_RULES, scheduleCalls, waiting } from '../jobs.ts'
+import { addJob, countJobs, ALLOW_SCHEDULES, scheduleCalls, waiting } from '../jobs.ts'
 import { book, reducers, type Booking, type Context, type State } from '../reducers.ts'
 import { combined, FIRST, WITH_CANCEL, wrapped } from '../releases.ts'
 import { booksWith, FAILS, RESTART, UPGRADE, WORKS } from './common.ts'
@@ -131,7 +131,7 @@ export const JOB_EDITS: readonly Edit[] = [
     after: WITH_JOBS,
     traffic: { bookings: 'plain', hasJobs: true },
     feature: (queue) => ({
-      commands: [FOURTH_RULES, ...scheduleCalls(queue)],
+      commands: [ALLOW_SCHEDULES, ...scheduleCalls(queue)],
       query: countJobs(queue),
       answer: { ...waiting(1), schedules: 1, maxRunning: 3 },
     }),

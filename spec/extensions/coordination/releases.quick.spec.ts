@@ -7,7 +7,7 @@ it('a session releases a lock again only after its first release has failed', ()
   const sent: { type: string; result$: Subject<unknown> }[] = []
   const link = {
     scheduler: new VirtualTimeScheduler(),
-    isUpgraded: true,
+    allows: () => true,
     presence: { process: 'p', requests: 0, requests$: NEVER },
     onStop: noop,
     deliver({ type }: Command) {

@@ -16,7 +16,7 @@ it.each([
       new Subject<void>(),
     ]
     const node = { scheduler, seal: () => sealed$, submit: vi.fn() }
-    upgradeOnRequest(node as never, new BehaviorSubject(rules), wanted$).subscribe()
+    upgradeOnRequest(node as never, new BehaviorSubject(rules), wanted$, 4).subscribe()
     for (let time = 0; time <= lastAskedAt; time += 250)
       scheduler.schedule(() => wanted$.next(), time)
     scheduler.runUntil(10_000)

@@ -1,11 +1,11 @@
 // The commands that jobs and firings put into a log, for counts and measurements without a cluster.
 import { coordination } from 'rxraft/coordination'
 import {
-  RULES,
   type Command,
   type QueryResult,
   type ResultOf,
 } from '../../../extensions/coordination/protocol.ts'
+import { SINCE } from '../../../extensions/coordination/rules.ts'
 import type { DurableEntry } from '../../../lib/types/durableMachine.ts'
 
 export interface Workload<C = readonly ['coordination', Command]> {
@@ -88,7 +88,7 @@ export function workloads(rounds: number): Workload[] {
   }
   const add: Command = { type: 'add', name: 'mails', jobs: [{ value }], at: DUE }
   return [
-    workload('prepare', () => apply({ type: 'upgrade', rules: RULES.fifth }), 1),
+    workload('prepare', () => apply({ type: 'upgrade', rules: SINCE.boundedWork }), 1),
     workload('add a job', () => apply(...many(() => add))),
     workload('run a job', () => work('mails'), rounds + 1),
     workload('set a schedule', (round) => apply(...many((i) => schedule(round * BATCH + i)))),

@@ -4,13 +4,15 @@
  */
 
 /** The level from which each rule or format counts. All changes between two releases share one level, which has a row in `corrections.ts`. */
-const LEVELS = {
+export const LEVELS = {
   // Release "0.2 with replicas".
   stamps: 1,
   hashesInUpgrades: 1,
+  coordinationRuleSet1: 1,
   // Release 0.3.
   exactSqlRules: 2,
   upgradeRequests: 2,
+  coordinationRuleSet2: 2,
   // Release 0.4.
   levelInFirstEntry: 3,
   disguisedSqlNames: 3,
@@ -19,6 +21,7 @@ const LEVELS = {
   stepwiseFirstMigrations: 3,
   foldersAsTheirTools: 3,
   parcelsAsPieces: 3,
+  coordinationRuleSet3: 3,
   // Release 0.5.
   namedComponents: 4,
   tableChangesInResults: 4,
@@ -26,10 +29,11 @@ const LEVELS = {
   // Release 0.6.
   everySqlSpelling: 5,
   snapshotsNamedState: 5,
+  coordinationRuleSet4: 5,
   // Release 0.7.
-  fifthCoordinationRules: 6,
+  coordinationRuleSet5: 6,
   // Release 0.8.
-  sixthCoordinationRules: 7,
+  coordinationRuleSet6: 7,
 } as const
 
 // A bundler can drop a pure call, but not a spread, and a page needs no levels.
