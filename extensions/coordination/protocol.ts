@@ -430,7 +430,7 @@ interface Commands {
       hasMore: boolean
       /** That of the first suspect that waits. */
       suspects?: Suspicion
-      /** The jobs that are left are for other workers, and this is the `first` of their `Call`. */
+      /** If the remaining jobs wait for other workers, the name of the worker that was called longest ago. */
       turnOf?: string
       /** With the rule `requestsAhead`: other idle workers have waited longer. */
       isBehind?: boolean
@@ -616,10 +616,10 @@ export interface Result<T extends CommandType = CommandType> {
   readonly troubles?: readonly Trouble[]
 }
 
-/** Whether a command, query or topic is one for coordination. */
-/** Every release answers it. With `isEmpty` a database reads no table, which may be damaged or not created yet. */
+/** Every release answers this query. With `isEmpty` a database reads no table, which may be damaged or not created yet. */
 export const EMPTY_CLOCK = { type: 'clock', isEmpty: true } as const
 
+/** Whether a command, query or topic is one for coordination. */
 export const isForPart = (value: unknown): value is readonly [typeof PART, unknown] =>
   Array.isArray(value) && value[0] === PART
 

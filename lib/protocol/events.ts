@@ -48,7 +48,7 @@ export type Event =
   | { readonly type: 'quorumTimeout'; readonly at: Millis }
   /** This server has had no leader for so long that it may have been removed. */
   | { readonly type: 'membershipTimeout'; readonly at: Millis }
-  /** Time and chance for the proposals of this turn. */
+  /** The timestamp and the random seed for the proposals of this turn. */
   | { readonly type: 'clock'; readonly at: Millis; readonly stamp: Stamp }
   | ProposeEvent
   /** A caller wants a linearizable read. */

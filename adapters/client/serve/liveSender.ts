@@ -59,7 +59,7 @@ export class LiveSender {
     if (held === undefined) return this.#isComplete ? this.#fail(new Stopped('none')) : undefined
     this.#latest = undefined
     this.#phase = 'sending'
-    // The check that has left this query counts for its first answer.
+    // The permission check has just passed this query, so its first answer needs no second check.
     if (phase === 'first') return this.#allow(held)
     const recheck = this.query.check()
     if (recheck instanceof Promise) void recheck.then((it) => this.#onChecked(held, it))
