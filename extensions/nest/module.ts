@@ -53,7 +53,11 @@ function createLifecycle(
   loader: LazyModuleLoader,
 ) {
   for (const module of modules.values()) {
-    if (module.metatype === RaftCoreModule) module.distance = Infinity
+    if (module.metatype === RaftCoreModule) {
+      module.distance = Infinity
+      // From 12.8 on, this priority counts before the distance, and Nest would overwrite it before the first hook.
+      Object.defineProperty(module, 'hooksPriority', { get: () => Infinity, set: () => {} })
+    }
     if (module.metatype === RaftHooksModule) module.distance = -1
   }
   return new Lifecycle(server, modules, host, loader)

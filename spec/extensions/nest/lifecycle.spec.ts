@@ -60,6 +60,20 @@ it('handlers run only while all providers are whole, and every hook can call the
   await expect(node.ready()).rejects.toThrow('stopped')
 })
 
+it('the last hook of a global module can call a node that the module does not inject', async () => {
+  const results: unknown[] = []
+  @Global()
+  @Module({})
+  class Audit {
+    async onApplicationShutdown(): Promise<void> {
+      results.push(await node.apply({ type: 'add' }))
+    }
+  }
+  const { module, node } = await start({ imports: [Audit, RaftModule.forTest({ machine })] })
+  await module.close()
+  expect(results).toEqual([1])
+})
+
 it('a handler that hangs holds up the close only for `leave.timeout`', async () => {
   let signal: AbortSignal | undefined
   class Hanging {
