@@ -87,6 +87,8 @@ function admitLeader(
   }
   // A leader in an old term first learns the present term. This server then follows its next message.
   if (message.term < state.term) return [turn, 'all']
+  // An earlier message of this turn may have committed the identity, which only the end of the turn confirms.
+  if (isUnconfirmedCluster(state) && state.commitIndex > 0) return [turn, 'nothing']
   if (isUnconfirmedCluster(state)) return [dropLog(turn), 'term']
   if (!hasLog) {
     // The dropped log is still on disk, and so is its identity.
