@@ -60,6 +60,7 @@ export function resolveSettings<S, C, R, Q, A>(
       machineVersion: filled.machine.version,
       machine: isDurable(given.machine) ? undefined : traitsOfReducer(filled.machine),
       compares: true,
+      checksAllInvariants: filled.strict === true || given.scheduler !== undefined,
       lastAcceptedLoss: filled.acceptLossUpTo,
       isStrict: filled.strict === true,
       ...switches,

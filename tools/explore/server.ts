@@ -64,6 +64,7 @@ export function start(reduce: Reduce, bounds: Bounds, id: NodeId, disk: Disk = e
     isAdaptive: false,
     preVote: bounds.preVote,
     shortcuts: bounds.shortcuts,
+    checksAllInvariants: true,
     lease: 0,
     checkQuorum: true,
     diskStall: Infinity,

@@ -45,6 +45,7 @@ export const configOf = (
   snapshotEntries: Infinity,
   snapshotBytes: Infinity,
   snapshotTailBytes: 0,
+  checksAllInvariants: true,
   ...options,
 })
 
