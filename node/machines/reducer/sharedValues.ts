@@ -29,8 +29,8 @@ const TOLERANCE = 1.25
 const VISIT_MS = 0.001
 /** Samples cost at most one part in this many of the time in `apply`, and one in `IDLE_REST` of all time. */
 const [BUSY_REST, IDLE_REST] = [100, 2000]
-/** What even the sample of a tiny state costs. */
-const LEAST_MS = 0.1
+/** What even the sample of a tiny state costs, because its code runs too seldom to be optimized. */
+const LEAST_MS = 0.5
 /** The rest after a walk without a result. */
 const RETRY_MS = 60_000
 
