@@ -41,7 +41,8 @@ describe('the layers of the project', () => {
   it('what can wait has each folder and addition, and says where the features are plugged in', () => {
     const folders = readdirSync('lib/protocol').filter((it) => !it.endsWith('.ts'))
     for (const name of [...folders, ...PLUGS]) expect(later).toContain(`lib/protocol/${name}`)
-    for (const name of readdirSync('lib/protocol/additions')) expect(later).toContain(`| \`${name}`)
+    for (const name of readdirSync('lib/protocol/additions'))
+      expect(later).toMatch(new RegExp(`${name}/?\` +\\|`))
   })
 
   it('every exception to the rules is still needed', async () => {

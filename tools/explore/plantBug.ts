@@ -11,7 +11,7 @@ export interface Bug {
 
 const ENTRY = fileURLToPath(new URL('../../lib/protocol/step.ts', import.meta.url))
 
-/** Bundles the reducer with a bug, in memory. Throws if the text does not occur exactly once. */
+/** Bundles the reducer with a bug and without its invariants, in memory. Throws if the text does not occur exactly once. */
 export async function plantBug({ text, by }: Bug): Promise<Reduce> {
   let found = 0
   const { outputFiles } = await build({
@@ -25,6 +25,9 @@ export async function plantBug({ text, by }: Bug): Promise<Reduce> {
         name: 'plant',
         setup: ({ onLoad }) =>
           onLoad({ filter: /\/lib\/.*\.ts$/ }, async ({ path }) => {
+            // They would stop most bugs first, and so hide whether the explorer's own checks work.
+            if (path.endsWith('/invariants.ts'))
+              return { contents: 'export function checkStep() {}' }
             const parts = (await readFile(path, 'utf8')).split(text)
             found += parts.length - 1
             return { contents: parts.join(by), loader: 'ts' }
