@@ -159,6 +159,7 @@ function close(
   // When all servers stop, the last one has no quorum even for rxraft's own calls. Each caller gets `Stopped`.
   const levelForCalls = (): NoticeLevel =>
     leaderOf(dispatcher.state) === undefined ? 'info' : 'warn'
+  const needsSnapshot = (): boolean => options.snapshot || dispatcher.state.snapshots.isLost
   const close$ = defer(() => {
     if (isRunning()) work.abandonCalls('it began too late in the shutdown')
     const closeStorage$ = storage.detach()
@@ -186,11 +187,7 @@ function close(
       () => work.lastTasks$,
       () => 'info',
     ),
-    phase('take a snapshot', 0.8, () =>
-      isRunning() && (options.snapshot || dispatcher.state.snapshots.isLost)
-        ? node.snapshot()
-        : EMPTY,
-    ),
+    phase('take a snapshot', 0.8, () => (isRunning() && needsSnapshot() ? node.snapshot() : EMPTY)),
     phase('update its live views', 0.83, () => views.catchUp$),
     phase('note its state', 0.85, () =>
       isRunning() ? bookmarks.beforeStop(dispatcher.steps$) : EMPTY,
