@@ -53,7 +53,7 @@ export interface AddOptions extends JobOptions, AbortOptions {
 /** Names a job by its id, or by its `once` for as long as the queue remembers that. */
 export type JobName = number | { readonly once: string }
 
-/** Jobs with values of type `T` and results of type `R`. */
+/** Jobs with values of type `T` and results of type `R`. The id of a job may also be a string of digits, as from a URL. */
 export interface Queue<T, R = unknown> extends StoredSchedules<T> {
   /** Resolves with the id of the job once a majority of the servers has it on disk. */
   add(value: T, options?: AddOptions): Promise<number>
@@ -93,12 +93,12 @@ export interface Queue<T, R = unknown> extends StoredSchedules<T> {
     options?: WorkOptions,
   ): Observable<AttemptResult<T, R>>
   /** Waits until the job is done. Rejects with `JobFailed` or `JobNotFound`. */
-  result(id: number, options?: AbortOptions): Promise<R>
+  result(id: number | string, options?: AbortOptions): Promise<R>
   /** Emits the job, then each change of its state or progress, until it is done or failed. Errors with `JobNotFound`. */
-  watch(id: number): Observable<JobInfo<T, R>>
+  watch(id: number | string): Observable<JobInfo<T, R>>
   /** Emits each change of a job's state, from a moment after subscribing on. A lost connection loses events. Cold. */
   readonly events$: Observable<QueueEvent>
-  get(job: JobName, options?: AbortOptions): Promise<JobInfo<T, R> | undefined>
+  get(job: JobName | string, options?: AbortOptions): Promise<JobInfo<T, R> | undefined>
   /**
    * Lists the jobs in a state: at most `limit` (default 100), and about 1 MiB. The list begins behind the job whose
    * `cursor` is `after`, even if that job has left. `offset` leaves out that many jobs, and takes time to count them.
@@ -114,9 +114,9 @@ export interface Queue<T, R = unknown> extends StoredSchedules<T> {
   /** The jobs in each state, the age of the oldest, and totals for metrics. */
   counts(options?: AbortOptions): Promise<QueueInfo>
   /** Puts a failed job at the end of the queue, with all its attempts. Resolves with false for any other job. */
-  retry(id: number, options?: AbortOptions): Promise<boolean>
+  retry(id: number | string, options?: AbortOptions): Promise<boolean>
   /** Removes a job in any state, and aborts it if it runs. By `once`, it also forgets that text. Resolves with false if there is none. */
-  remove(job: JobName, options?: AbortOptions): Promise<boolean>
+  remove(job: JobName | string, options?: AbortOptions): Promise<boolean>
   /** Retries all jobs that have failed so far, and resolves with their number. */
   retryAll(options?: AbortOptions): Promise<number>
   /** Removes all jobs that are in a state, and resolves with their number. */
@@ -202,15 +202,16 @@ export function createQueue<T, R>(context: QueueContext, producer: Producer): Qu
     events$: defer(() => eventsOf(context)),
     async result(id, options) {
       const job = await toPromise(
-        watchJob<T, R>(context, id).pipe(link.untilStopped(), filter(isFinished)),
+        watchJob<T, R>(context, parseId(id)).pipe(link.untilStopped(), filter(isFinished)),
         options,
       )
       if (job.state === 'done') return job.result as R
       const message = `job ${id} of the queue ${JSON.stringify(name)} failed: ${job.error}`
       throw new JobFailed(message, job.failure && { cause: job.failure })
     },
-    watch: (id) => watchJob<T, R>(context, id).pipe(link.asView()),
-    async get(id, options) {
+    watch: (id) => watchJob<T, R>(context, parseId(id)).pipe(link.asView()),
+    async get(given, options) {
+      const id = parseId(given)
       const found$ = isByOnce(id)
         ? link.query({ type: 'jobByOnce', name, once: id.once })
         : link.query({ type: 'job', name, id })
@@ -230,8 +231,8 @@ export function createQueue<T, R>(context: QueueContext, producer: Producer): Qu
     },
     counts: (options) => toPromise(link.query({ type: 'counts', name }), options),
     retry: (id, options) =>
-      toPromise(link.send({ type: 'retry', name, id, at: link.wallClock() }), options),
-    remove: (id, options) => toPromise(removeJob(context, id), options),
+      toPromise(link.send({ type: 'retry', name, id: parseId(id), at: link.wallClock() }), options),
+    remove: (id, options) => toPromise(removeJob(context, parseId(id)), options),
     retryAll: (options) =>
       toPromise(link.sendAll({ type: 'retryAll', name, at: link.wallClock() }), options),
     removeAll: (state, options) =>
@@ -250,6 +251,12 @@ function setMaxRunning({ link, name }: QueueContext, maxRunning: number): Observ
   const command = { type: 'setMaxRunning', name, maxRunning } as const
   check.checkCommand(command)
   return link.withRules(link.send(command), 'maxRunning')
+}
+
+/** Any other string stays as it is, so that the check of the command quotes it. */
+function parseId<Name extends JobName = number>(id: Name | string): Name | number {
+  const isId = typeof id === 'string' && /^\d+$/.test(id) && Number.isSafeInteger(Number(id))
+  return isId ? Number(id) : (id as Name)
 }
 
 export const isByOnce = (job: JobName): job is Exclude<JobName, number> =>
