@@ -209,9 +209,9 @@ export interface NodeStreams<S, C, Q, A, R = unknown> extends MachineStreams<S, 
    */
   resumeConsumer(name: string, options?: ResumeOptions): Observable<void>
   /**
-   * Removes the position of a consumer that is out of use, so that it holds back no compaction. Works on the leader.
+   * Removes the position of a consumer that is out of use, so that it holds back no compaction. Works on any server but a witness.
    *
-   * Cold: each subscription asks once, and emits when it is done. Errors like `session`.
+   * Cold: each subscription asks once, and emits when it is done. Errors like `session` and `readIndex`.
    *
    * @group Operating
    */

@@ -1,4 +1,4 @@
-import { concatMap, map, raceWith, type Observable } from 'rxjs'
+import { concatMap, defer, map, raceWith, type Observable } from 'rxjs'
 import { ConfigError, NoState, Timeout } from '../../lib/protocol/errors.ts'
 import { isStateless } from '../../lib/protocol/additions/cluster/witnesses.ts'
 import { leaderOf } from '../../lib/protocol/state.ts'
@@ -8,6 +8,7 @@ import type { ConsumerStatus } from '../../lib/types/streams.ts'
 import { askUntil, deadline } from '../comparison/calls.ts'
 import { pausedAt } from './attempts.ts'
 import { resumableAfter } from './pages.ts'
+import { proposeMark } from './positions.ts'
 import type { Source } from './source.ts'
 
 /** The first position from `position` on after which this server has all commits, in its outbox or its log. */
@@ -42,8 +43,7 @@ export const resumeConsumer = (
 ): Observable<void> =>
   caughtUp$.pipe(
     concatMap(() => {
-      const { dispatcher, driver, settings } = source
-      const { scheduler, proposeTimeout } = settings
+      const { dispatcher, driver } = source
       checkResume(source, name, skip)
       const deaths = () => driver.facts().consumers.attempts.get(name)?.terms ?? []
       const survived = deaths().filter((term) => term < dispatcher.state.term)
@@ -53,16 +53,40 @@ export const resumeConsumer = (
         skip === undefined
           ? !deaths().some((term) => survived.includes(term))
           : (driver.facts().consumers.positions.get(name) ?? skip) >= skip
-      const late$ = deadline(proposeTimeout, scheduler).pipe(
-        map(() => {
-          throw new Timeout(proposeTimeout, 'unknown')
-        }),
-      )
-      return askUntil(dispatcher, { type: 'markWanted', mark }, isDone, scheduler).pipe(
-        raceWith(late$),
-      )
+      return askForMark(source, mark, isDone)
     }),
   )
+
+/** Implements `node.forgetConsumer`. */
+export const forgetConsumer = (
+  source: Source,
+  caughtUp$: Observable<unknown>,
+  name: string,
+): Observable<void> =>
+  defer(() => {
+    const { dispatcher, driver } = source
+    const mark = { consumer: name, index: null }
+    // A witness cannot see that the consumer is gone, so it refuses with the name of the leader.
+    if (dispatcher.state.role.type === 'leader' || isStateless(dispatcher.state))
+      return proposeMark(source, mark)
+    const isDone = (): boolean => !driver.facts().consumers.positions.has(name)
+    return caughtUp$.pipe(concatMap(() => askForMark(source, mark, isDone)))
+  })
+
+/** Asks the leader for a mark, from any server, and emits once it has had its effect here. */
+function askForMark(
+  { dispatcher, settings }: Source,
+  mark: Mark,
+  isDone: () => boolean,
+): Observable<void> {
+  const { scheduler, proposeTimeout } = settings
+  const late$ = deadline(proposeTimeout, scheduler).pipe(
+    map(() => {
+      throw new Timeout(proposeTimeout, 'unknown')
+    }),
+  )
+  return askUntil(dispatcher, { type: 'markWanted', mark }, isDone, scheduler).pipe(raceWith(late$))
+}
 
 function checkResume({ dispatcher, driver }: Source, name: string, skip = 0): void {
   if (isStateless(dispatcher.state)) throw new NoState(leaderOf(dispatcher.state))

@@ -1,9 +1,8 @@
 import { identity, type Observable } from 'rxjs'
 import { checkConsumerName, checkSkip } from './checks.ts'
-import { consumerStatus, resumeConsumer } from './consumerCalls.ts'
+import { consumerStatus, forgetConsumer, resumeConsumer } from './consumerCalls.ts'
 import { createConsume } from './consume.ts'
 import { follow } from './follow.ts'
-import { proposeMark } from './positions.ts'
 import type { Source } from './source.ts'
 import { createLiveQuery } from './views/liveQueries.ts'
 import { createSelect } from './views/selectors.ts'
@@ -30,7 +29,7 @@ export const createStreams = <S, C, Q, A, R>(
   consumers: () => Object.fromEntries(source.driver.facts().consumers.positions),
   forgetConsumer: (name) => {
     checkConsumerName(name)
-    return proposeMark(source, { consumer: name, index: null })
+    return forgetConsumer(source, caughtUp$, name)
   },
   consumerStatus: () => consumerStatus(source),
   resumeConsumer: (name, options = {}) => {

@@ -93,5 +93,5 @@ const givenUp = (name: string, index: Index, maxLag: number, at: Millis): Event 
   code: 'consumer-behind',
   message:
     `the consumer "${name}" stands at entry ${index}, over maxConsumerLagBytes (${maxLag}) behind: the log keeps ` +
-    `its commits no longer. If it is out of use, call node.promises.forgetConsumer('${name}') on the leader`,
+    `its commits no longer. If it is out of use, call node.promises.forgetConsumer('${name}')`,
 })

@@ -1,6 +1,6 @@
 import { merge, NEVER, noop, of, timer } from 'rxjs'
 import { expect, it } from 'vitest'
-import { ConfigError, ConsumerBehind, NotLeader, type ConsumeOptions } from '../../../node/main.ts'
+import { ConfigError, ConsumerBehind, type ConsumeOptions } from '../../../node/main.ts'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
 import { account, bank, brief, collect, upTo } from './support.ts'
 
@@ -146,15 +146,13 @@ it('a new consumer on a compacted log has to say where it begins', () => {
   expect(mailer(world, noop, { after: 'now' })).toEqual([6, 7])
 })
 
-it('a consumer holds back compaction until it is forgotten', () => {
+it.each(['a', 'b'])('a consumer holds back compaction until %s forgets it', (id) => {
   const { a, servers, write, run } = bank(SHORT_LOG)
   a.consume('mailer', noop).subscribe().unsubscribe()
   write(upTo(9))
   const b = servers.node('b')
   expect(b.history(1)).toHaveLength(9)
-  const refused = collect(b.forgetConsumer('mailer'))
-  run(a.forgetConsumer('mailer'))
-  expect(refused).toEqual([expect.any(NotLeader)])
+  run(servers.node(id).forgetConsumer('mailer'))
   expect(b.consumers()).toEqual({})
   expect(() => b.history(1)).toThrow('compacted')
 })
