@@ -167,7 +167,7 @@ const adapters = (paths, values, refuse = FILES) =>
 
 /** What marble tests leave out stands in one record. */
 const SWITCHES = {
-  selector: `MemberExpression[property.name=/^(hasAllBehaviours|isInRealTime|shortcuts)$/]:matches([object.name=/^(config|protocol)$/], [object.property.name=/^(config|protocol)$/])`,
+  selector: `MemberExpression[property.name=/^(behavioursUpTo|hasAllBehaviours|isInRealTime|shortcuts)$/]:matches([object.name=/^(config|protocol)$/], [object.property.name=/^(config|protocol)$/])`,
   message: 'Use a row of lib/protocol/additions/behaviours.ts.',
 }
 

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path'
+import type { Coordinating } from '../../lib/support/coordinating.ts'
 import { ConfigError } from '../../lib/protocol/errors.ts'
 import type { DatabasePart } from '../../node/combine/types.ts'
 import type { DurableHost, DurableMachine } from '../../lib/types/durableMachine.ts'
@@ -102,7 +103,8 @@ function inThisThread<C, R, Q, A>(
 ): SqliteMachine<C, R, Q, A> {
   const withHandlers: DatabasePart['withHandlers'] = (wrap) =>
     inThisThread(file, { ...options, ...wrap(options) })
-  return Object.assign(inTurn(file, localMachine(file, options)), { withHandlers })
+  const { hasCoordination } = Object(options.query) as Coordinating
+  return Object.assign(inTurn(file, localMachine(file, options)), { withHandlers, hasCoordination })
 }
 
 /** With jsdom, the global `URL` is not that of Node.js. */

@@ -1,17 +1,25 @@
-import { ALL_BEHAVIOURS, uses } from '../protocol/additions/behaviours.ts'
+import {
+  NEWEST_RELEASE,
+  RELEASE_OF_SHORTCUTS,
+  RELEASES,
+  uses,
+} from '../protocol/additions/behaviours.ts'
 import { initialConfiguration, withPriorities } from '../protocol/members.ts'
 import type { SessionLimits } from '../protocol/requests/sessions.ts'
 import type { MachineTraits, ProtocolConfig } from '../protocol/types.ts'
 import { commandTraits } from '../support/commandList.ts'
 import { withinMemory } from '../support/memory.ts'
-import { checkAdapters, checkCommandFits, isDurable } from './checks.ts'
+import { checkAdapters, checkCommandFits, checkOnlyInTests, isDurable } from './checks.ts'
 import { GRACE } from './derived.ts'
 import { DECLARATIONS, type CoreOptions, type RaftOptions } from './options.ts'
 import type { UncheckedOptions } from './values.ts'
 
 /** The options of a node, checked and with every default. */
 export interface Settings<S, C, R, Q, A> extends Required<
-  Omit<RaftOptions<S, C, R, Q, A>, 'log' | 'strict' | 'snapshotChunkBytes' | 'tuned' | 'turns'>
+  Omit<
+    RaftOptions<S, C, R, Q, A>,
+    'behavesLike' | 'log' | 'strict' | 'snapshotChunkBytes' | 'tuned' | 'turns'
+  >
 > {
   readonly strict: boolean | undefined
   readonly snapshotChunkBytes: number | undefined
@@ -39,13 +47,9 @@ export function resolveSettings<S, C, R, Q, A>(
   }
   checkCommandFits(filled)
   checkAdapters(given)
+  checkOnlyInTests(given)
   const { random } = given
-  const { shortcuts } = filled
-  const switches = {
-    shortcuts,
-    isInRealTime: given.scheduler === undefined || shortcuts,
-    hasAllBehaviours: given.scheduler === undefined || (shortcuts && ALL_BEHAVIOURS in options),
-  }
+  const switches = switchesOf(given, filled.shortcuts)
   const choosesSnapshots = (given.snapshotEntries ?? given.snapshotBytes) === undefined
   const mayWaitLonger = given.electionTimeout === undefined
   return {
@@ -74,6 +78,22 @@ export function resolveSettings<S, C, R, Q, A>(
       ...(!uses(switches, 'levelInFirstEntry') &&
         !isDurable(given.machine) && { sealsLater: true }),
     },
+  }
+}
+
+/** The settings that choose among the rows of `behaviours.ts`. */
+function switchesOf(
+  { scheduler, behavesLike }: Pick<RaftOptions<never, never, never>, 'scheduler' | 'behavesLike'>,
+  shortcuts: boolean,
+) {
+  const release = scheduler === undefined ? NEWEST_RELEASE : behavesLike
+  const withoutRelease = shortcuts ? RELEASE_OF_SHORTCUTS : 0
+  const behavioursUpTo = release === undefined ? withoutRelease : RELEASES[release]
+  return {
+    shortcuts,
+    behavioursUpTo,
+    isInRealTime: behavioursUpTo > 0,
+    hasAllBehaviours: release === NEWEST_RELEASE,
   }
 }
 

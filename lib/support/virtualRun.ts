@@ -29,6 +29,6 @@ export function refuseRealTimeInRun(scheduler: SchedulerLike): void {
   throw new ConfigError(
     'scheduler',
     undefined,
-    'the TestScheduler inside its run(): pass `scheduler: testScheduler` to raft(), or use productionCluster()',
+    'the TestScheduler inside its run(): pass `scheduler: testScheduler` to raft(), or use cluster()',
   )
 }

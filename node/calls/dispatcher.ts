@@ -61,7 +61,7 @@ export class Dispatcher<C, R> {
   readonly proposing$: Observable<void> = this.#proposing$
   /** Every step, from the moment of subscription. */
   readonly steps$ = this.#steps.all$
-  /** The steps that are not routine. */
+  /** The steps that are not routine, or that bring a note. */
   readonly notableSteps$ = this.#steps.notable$
   /** These contain every step with results of commands. */
   readonly resultSteps$ = this.#steps.withResults$
@@ -270,7 +270,11 @@ export class Dispatcher<C, R> {
     this.#state = step.state
     this.#states.next(step.state, isSkippable)
     this.notices.onStep(step)
-    this.#steps.next(step, isSkippable, step.applied.length > 0)
+    // Notes have the term 0. This loop runs in every step, so it makes no calls.
+    let hasNote = false
+    for (const event of step.events)
+      hasNote ||= event.type === 'received' && event.envelope.message.term === 0
+    this.#steps.next(step, isSkippable && !hasNote, step.applied.length > 0)
     this.proposals.logged.notifyCommitted(step.state)
     for (const batch of step.applied) this.proposals.logged.onApplied(batch)
     for (const ordering of this.#orderings) ordering.onStep(step)

@@ -90,7 +90,7 @@ export const noClients = (): ClientCounts => ({
   },
 })
 
-const datagrams = emitEach<Step, Datagram>(({ events, state }, output) => {
+export const datagrams = emitEach<Step, Datagram>(({ events, state }, output) => {
   for (const event of events) {
     if (event.type !== 'received') continue
     const { from, to, message, identity } = event.envelope

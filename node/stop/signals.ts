@@ -11,6 +11,13 @@ const STOP_TIMEOUT_MS = 25_000
 /** After pm2's message or the last chunk of a backup, the application has so long for its own cleanup once the nodes have stopped. */
 const CLEANUP_MS = 5_000
 
+const NO_SIGNALS =
+  'handleSignals does nothing in a worker thread, because only the main thread gets signals. ' +
+  'Remove it and let the main thread ask for the stop, or use startThread of rxraft/thread there'
+
+const isInWorkerThread = (): boolean =>
+  globalThis.process?.getBuiltinModule?.('node:worker_threads')?.isMainThread === false
+
 /** What ends each running node with `handleSignals`. The process exits after the last one. */
 const endings = new Set<() => Promise<void>>()
 let isExiting = false
@@ -24,6 +31,7 @@ export function listenForSignals<C, R, Q, A, S>(
   calls: Pick<LongCalls, 'hasJustDelivered'>,
 ): void {
   if (handleSignals === false) return
+  if (isInWorkerThread()) node.tools.report('signals-in-thread', NO_SIGNALS)
   const end = async (): Promise<void> => {
     await (handleSignals === true ? node.stop({ timeout: STOP_TIMEOUT_MS }) : handleSignals(node))
     hasBackupToStore ||= calls.hasJustDelivered

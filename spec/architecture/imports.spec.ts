@@ -200,7 +200,7 @@ const refused = [
   ['tools/rig/a.ts', `import { a } from '../bench/a.ts'`, 'bench/a.ts'],
   ['tools/sim/a.ts', `import { a } from '../../spec/a.ts'`, 'spec/a.ts'],
   ['spec/a.ts', `import { spawn } from 'node:child_process'`, 'rig/child.ts'],
-  ['lib/protocol/a.ts', `state.config.isInRealTime`, 'behaviours.ts'],
+  ['lib/protocol/a.ts', `state.config.behavioursUpTo`, 'behaviours.ts'],
   ['node/a.ts', `protocol.shortcuts`, 'behaviours.ts'],
   ['lib/support/monotonic.ts', `Date.now()`, "'Date'"],
 ] as const

@@ -2,7 +2,7 @@ import { firstValueFrom, NEVER } from 'rxjs'
 import { latency } from 'rxraft/transport/memory'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { VirtualClock } from '../../extensions/testing/simulation/time/virtualClock.ts'
-import { ALL_BEHAVIOURS } from '../../lib/protocol/additions/behaviours.ts'
+import { asInProduction } from '../support/production.ts'
 import * as NEW from '../extensions/admin/release.ts'
 import { loadRelease } from '../extensions/admin/support.ts'
 import { record } from '../extensions/coordination/world.ts'
@@ -30,8 +30,7 @@ async function clusterOf(first: typeof NEW, ms = 1, machineOf = onlyCoordination
       electionTimeout: [300, 600],
       heartbeat: 100,
       random: () => 'abc'.indexOf(id) / 3,
-      shortcuts: true,
-      [ALL_BEHAVIOURS]: true,
+      ...asInProduction(release === NEW),
     } as never)
     return parts.coordinate(node, { timeout: 4000 })
   }

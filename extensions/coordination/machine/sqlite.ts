@@ -173,6 +173,14 @@ function unwrap<T>(what: string, request: Addressed<T>): T {
   return request[1]
 }
 
+/** `sqlite()` passes the mark on, so that the node can look for overdue schedules. */
+const queryAlone: (db: ReadonlyDatabase, query: Addressed<Query>) => QueryResult =
+  /* @__PURE__ */ Object.assign(
+    (db: ReadonlyDatabase, query: Addressed<Query>) =>
+      answer(unwrap('query', query), () => tablesOf(db)),
+    { hasCoordination: true },
+  )
+
 /**
  * The state machine behind `coordinate` as options of `sqlite()`, for queues that outgrow memory.
  *
@@ -184,7 +192,6 @@ export const sqliteCoordination = {
   migrations: [`create table coordination ${COLUMNS}`] as const,
   apply: (db: Database, command: Addressed<Command>, position: Position): Result =>
     applyAlone(db, unwrap('command', command), position),
-  query: (db: ReadonlyDatabase, query: Addressed<Query>): QueryResult =>
-    answer(unwrap('query', query), () => tablesOf(db)),
+  query: queryAlone,
   fingerprint: (db: ReadonlyDatabase): string => fingerprintOf(tablesOf(db)),
 }

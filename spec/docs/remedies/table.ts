@@ -65,6 +65,8 @@ export const withoutTest: Readonly<Partial<Record<Key, string>>> = {
     'Only a release that does not exist yet writes such a directory, and the advice is to start it.',
   'notice application-blocked':
     'It needs a real thread beside a blocked one. `spec/extensions/thread` blocks applications below and above `hangTimeout`.',
+  'notice signals-in-thread':
+    'It needs a real thread. `spec/node/stop/signalsInThread.spec.ts` starts nodes with and without the option.',
   'error unsupported':
     'The advice is to change the runtime, and these specs have one. `spec/release` runs Deno and Bun.',
 }

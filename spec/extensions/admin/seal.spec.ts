@@ -2,7 +2,7 @@ import type { AnyNode } from 'rxraft/admin'
 import { memory } from 'rxraft/storage/memory'
 import { network } from 'rxraft/transport/memory'
 import { expect, it } from 'vitest'
-import { ALL_BEHAVIOURS } from '../../../lib/protocol/additions/behaviours.ts'
+import { asInProduction } from '../../support/production.ts'
 import { LATEST_LEVEL } from '../../../lib/protocol/additions/levels/levels.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { containing } from '../../kv/support.ts'
@@ -22,11 +22,11 @@ function servers() {
   const storages = new Map(members.map((id) => [id, memory()]))
   const nodes = new Map<string, AnyNode>()
   const options = { members, witnesses: ['c'], priorities: { a: 9 }, ...steadyTime }
-  const production = { shortcuts: true, [ALL_BEHAVIOURS]: true, log: false } as const
   return async (id: string, release: typeof NEW, own?: object) => {
     await nodes.get(id)?.stop()
     const machine = (own ?? release.engine.combine(release.parts.coordination)) as never
     const adapters = { storage: storages.get(id)!, transport: net.join(id) }
+    const production = { ...asInProduction(release === NEW), log: false } as const
     const node = release.engine.raft({ id, machine, ...adapters, ...options, ...production })
     nodes.set(id, connected(node as AnyNode))
     if (own === undefined && id !== 'c') release.parts.serveCoordination(node)

@@ -188,12 +188,15 @@ describe.each(['set again', 'created again'])('a schedule that is %s without its
 })
 
 it.each([
-  ['keeps the rules of its released marbles', undefined, 4],
-  ['follows missed after seal(6) at its start', 0, 1],
-  ['follows missed after a later seal(6)', 1500, 1],
-])('productionCluster %s', (_, sealAt, runs) => {
+  ['keeps the rules of its released marbles', undefined, 4, {}],
+  ['follows missed after seal(6) at its start', 0, 1, {}],
+  ['follows missed after a later seal(6)', 1500, 1, {}],
+  ['follows missed if it behaves like 0.7', undefined, 1, { behavesLike: '0.7' }],
+  ['follows missed if it behaves like 0.8', undefined, 1, { behavesLike: '0.8' }],
+] as const)('productionCluster %s', (_, sealAt, runs, options) => {
   const { clock: scheduler } = new VirtualCluster()
   const servers = productionCluster(3, {
+    ...options,
     machine: combine(coordination),
     scheduler,
     turnScheduler: scheduler,

@@ -1,5 +1,5 @@
 import { Subject, type Observable } from 'rxjs'
-import { ALL_BEHAVIOURS } from '../../../../lib/protocol/additions/behaviours.ts'
+import { NEWEST_RELEASE } from '../../../../lib/protocol/additions/behaviours.ts'
 import {
   MachineFailed,
   ReplayDiffers,
@@ -115,7 +115,7 @@ export class Stage {
         configure: (given) => ({
           ...given,
           ...this.settings,
-          ...{ [ALL_BEHAVIOURS]: true },
+          ...(this.settings.shortcuts === true && { behavesLike: NEWEST_RELEASE }),
           failEntries: [...this.failEntries],
           acceptLossUpTo: this.acceptedLosses.get(given.id) ?? 0,
           ...(this.hasBookmarks && {

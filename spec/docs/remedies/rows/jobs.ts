@@ -268,6 +268,24 @@ export const jobs: Remedy[] = [
     },
   },
   {
+    title: 'an overdue schedule fires once a server coordinates',
+    advice: { 'notice schedule-overdue': 'Call coordinate(node)' },
+    async follow() {
+      const { s, on, shop } = await coordinating('ab')
+      await s.done(shop.queue('q').setSchedule('x', { every: 10_000 }, 1))
+      s.start('ab')
+      s.cluster.pass(300_000)
+      await s.logs('a', 'schedule-overdue')
+      await s.done(
+        firstValueFrom(
+          on('a')
+            .queue('q')
+            .work(() => 0),
+        ),
+      )
+    },
+  },
+  {
     title: 'a stored schedule whose zone the servers lack fires with another zone',
     advice: { 'notice schedule-unreadable': 'call setSchedule with a timing that it knows' },
     async follow() {

@@ -59,7 +59,7 @@ describe('deliver', () => {
         tap(({ isLast }) => marks.push(isLast)),
         ignoreElements(),
       )
-    const state = stateWith({ config: { ...stateWith().config, isInRealTime: true } })
+    const state = stateWith({ config: { ...stateWith().config, behavioursUpTo: 6 } })
     const real = { s: stepWith({ state, send: [a, b] }), t: stepWith({ state, send: [a] }) }
     marbles(({ hot }) => hot('s-t', real).pipe(deliver(transport)).subscribe())
     expect(marks).toEqual([false, true, true])
@@ -77,7 +77,7 @@ describe('deliver', () => {
         tap(({ isLast }) => marks.push(isLast)),
         ignoreElements(),
       )
-    const state = stateWith({ config: { ...stateWith().config, isInRealTime: true } })
+    const state = stateWith({ config: { ...stateWith().config, behavioursUpTo: 6 } })
     const entries = { term: 1, count: 1, bytes: new Uint8Array(4) }
     const numbers = { channel: 1, sequence: 0, lowest: 0, isRequest: false }
     const forward: Envelope = { ...a, message: { type: 'forward', ...numbers, ...entries } }
