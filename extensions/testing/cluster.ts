@@ -5,6 +5,7 @@ import {
   distinctUntilChanged,
   from,
   map,
+  merge,
   NEVER,
   shareReplay,
   Subject,
@@ -37,6 +38,7 @@ import type { ClusterOptions, MachinePerStart, SizedOptions } from './clusterOpt
 import { clusterDefaults } from './marbles/clusterDefaults.ts'
 import { DrawnFaults } from './marbles/drawnFaults.ts'
 import { checkEnd, checkId, checkInputs, resultOf } from './marbles/inputChecks.ts'
+import { missingEnd } from './marbles/missingEnd.ts'
 import { seeded } from './seeded.ts'
 import { TestServer } from './server.ts'
 import { checkNames, optionsFor } from '../../lib/options/names.ts'
@@ -114,7 +116,7 @@ type Shared = Omit<ClusterOptions<unknown, unknown, unknown>, 'machine'>
  * ```
  *
  * A crash loses unsaved data and messages in flight. A running cluster always schedules timers, so
- * `testScheduler.run()` ends only if you pass an end to `connect`.
+ * pass an end to `connect`. Without one, `testScheduler.run()` fails after 10,000 election timeouts.
  *
  * Throws `ConfigError` for an invalid option.
  */
@@ -141,6 +143,8 @@ export function cluster<M extends AnyMachine>(
  *   servers.connect(end$)
  * })
  * ```
+ *
+ * Pass `behavesLike: '0.8'` for the messages and checks of production.
  *
  * Without a machine, the result of a command is the command itself.
  *
@@ -187,7 +191,8 @@ function createCluster<S, C, R, Q, A>(
     if (failed$.observed) failed$.next({ id, error })
     else reportUnhandledError(error)
   }
-  const servers = new Map(ids.map((id) => [id, new TestServer(make(id), failed(id))]))
+  const hasRelease = options.behavesLike !== undefined
+  const servers = new Map(ids.map((id) => [id, new TestServer(make(id), failed(id), hasRelease)]))
   const joinTest = (): boolean => {
     const isInRun = faults.joinTest()
     if (!isInRun || scheduler !== monotonicScheduler) return isInRun
@@ -212,8 +217,10 @@ function createCluster<S, C, R, Q, A>(
       distinctUntilChanged((a, b) => a.join() === b.join()),
     ),
     failures$: failed$.asObservable(),
-    connect: (until$ = NEVER) => {
+    connect: (given$) => {
       if (running !== undefined) return running
+      const until$ =
+        given$ === undefined ? missingEnd(tracesOf(servers), faults.electionTimeout) : given$
       faults.checked(() => checkEnd(until$, options, ids, joinTest()))
       const end$ = concat(from(until$).pipe(take(1)), faults.overtime$)
       running = runServers([...servers.values()], faults, end$)
@@ -224,6 +231,9 @@ function createCluster<S, C, R, Q, A>(
     },
   }
 }
+
+const tracesOf = <C, R, Q, A, S>(servers: ReadonlyMap<NodeId, TestServer<C, R, Q, A, S>>) =>
+  merge(NEVER, ...[...servers.values()].map((server) => server.watch((node) => node.trace$)))
 
 /** Starts the servers. They stop when the subscription ends, or when `end$` completes. */
 function runServers(

@@ -3,8 +3,8 @@ import { cluster } from './cluster.ts'
 const withShortcuts = (options?: object) => ({ shortcuts: true, ...options }) as never
 
 /**
- * Runs a whole cluster with an in-memory network and disks, and with the messages and checks of production. It takes
- * the arguments of {@link cluster}, which leaves some of those out, so that existing marble diagrams keep their columns.
+ * Runs {@link cluster} with the messages and checks that release 0.6 has in production. For those of a later release,
+ * pass the option `behavesLike` to either function.
  */
 export const productionCluster = ((first: number | object, options?: object) =>
   typeof first === 'number'

@@ -8,12 +8,15 @@ export class TestServer<C, R, Q, A, S> {
   readonly #node$: BehaviorSubject<RaftNode<C, R, Q, A, S> | undefined>
   #node: RaftNode<C, R, Q, A, S>
   #running: Subscription | undefined
+  #hasEnded = false
   /** Also true if the test has connected the node itself. */
   hasRun = false
 
   constructor(
     private readonly make: () => RaftNode<C, R, Q, A, S>,
     private readonly onError: (error: unknown) => void,
+    /** Released tests have drawn a server that keeps its leader after a graceful stop. */
+    private readonly isDownAfterStop = false,
   ) {
     this.#node = this.#createNode()
     this.#node$ = new BehaviorSubject<RaftNode<C, R, Q, A, S> | undefined>(this.#node)
@@ -33,6 +36,7 @@ export class TestServer<C, R, Q, A, S> {
     if (this.#running !== undefined) return
     if (this.#node$.value === undefined) this.#node$.next((this.#node = this.#createNode()))
     this.#running = this.#node.connect()
+    if (this.isDownAfterStop) this.#running.add(() => this.#onClosed())
   }
 
   crash(): void {
@@ -43,6 +47,7 @@ export class TestServer<C, R, Q, A, S> {
 
   /** Stops the server for good. */
   stop(): void {
+    this.#hasEnded = true
     this.#running?.unsubscribe()
     this.#node$.complete()
   }
@@ -91,6 +96,10 @@ export class TestServer<C, R, Q, A, S> {
       },
     })
     return node
+  }
+
+  #onClosed(): void {
+    if (!this.#hasEnded && this.#running?.closed === true) this.#onStopped()
   }
 
   #onStopped(): void {

@@ -112,12 +112,12 @@ export class DrawnFaults {
     const end = this.#onEnd()
     if (this.#assertedAfter(end) !== undefined) return this.#lastColumn$()
     // A few more dashes only align the lines.
-    const aligned = end + this.#timeout
+    const aligned = end + this.electionTimeout
     this.#endedUnsettled = this.#isReacting() && test.claimsSilenceBeyond(aligned)
     if (!this.#endedUnsettled) return EMPTY
     test.overtimeAfter = aligned
     const complete = (): void => void (test.overtimeAfter = undefined)
-    return this.#lastColumn$(MAX_OVERTIME * this.#timeout).pipe(tap({ complete }))
+    return this.#lastColumn$(MAX_OVERTIME * this.electionTimeout).pipe(tap({ complete }))
   })
 
   onStop(): void {
@@ -134,13 +134,13 @@ export class DrawnFaults {
   }
 
   /** The longest election timeout. */
-  get #timeout(): Millis {
+  get electionTimeout(): Millis {
     return (this.inputs.electionTimeout ?? electionTimeoutFor(this.inputs))[1]
   }
 
   /** How long servers take to miss a leader. The second timeout leaves time for heartbeats that are on their way. */
   get #reactionTime(): Millis {
-    return 2 * this.#timeout
+    return 2 * this.electionTimeout
   }
 
   #onEnd(): Millis {
