@@ -8,7 +8,7 @@ import { deepStrictEqual } from 'node:assert/strict'
 import { interval, map, merge } from 'rxjs'
 import { TestScheduler } from 'rxjs/testing'
 import { whileLeader } from 'rxraft/operators'
-import { expectLeader, network, productionCluster } from 'rxraft/testing'
+import { cluster, expectLeader, network } from 'rxraft/testing'
 
 // One column is one millisecond. `a` is cut off, works until it steps down, and `b` takes over.
 const picture = {
@@ -20,7 +20,7 @@ const picture = {
 
 const testScheduler = new TestScheduler(deepStrictEqual)
 testScheduler.run(({ hot, expectObservable }) => {
-  const servers = productionCluster(3, { partitions$: network(picture.network) })
+  const servers = cluster(3, { behavesLike: '0.8', partitions$: network(picture.network) })
 
   // The application: the leader does some work every 3 ms.
   const work = (id: string) =>
