@@ -103,7 +103,7 @@ function inThisThread<C, R, Q, A>(
 ): SqliteMachine<C, R, Q, A> {
   const withHandlers: DatabasePart['withHandlers'] = (wrap) =>
     inThisThread(file, { ...options, ...wrap(options) })
-  const { hasCoordination } = Object(options.query) as Coordinating
+  const { hasCoordination } = Object(Reflect.get(options, 'query')) as Coordinating
   return Object.assign(inTurn(file, localMachine(file, options)), { withHandlers, hasCoordination })
 }
 

@@ -96,9 +96,11 @@ const BEHAVIOURS = {
 type Switches = Pick<ProtocolConfig, 'shortcuts' | 'behavioursUpTo'>
 
 /** The only reader of these settings, so that the record above is complete. ESLint checks that. */
-export function uses(config: Switches, behaviour: keyof typeof BEHAVIOURS): boolean {
+export function uses(switches: Switches, behaviour: keyof typeof BEHAVIOURS): boolean {
   const since = BEHAVIOURS[behaviour]
-  return since === 'shortcuts' ? config.shortcuts === true : (config.behavioursUpTo ?? 0) >= since
+  return since === 'shortcuts'
+    ? switches.shortcuts === true
+    : (switches.behavioursUpTo ?? 0) >= since
 }
 
 /** The highest level whose rules coordination adopts without a call of `seal`. */

@@ -8,9 +8,7 @@ import { VirtualCluster } from '../../support/virtualCluster.ts'
 async function withDoneJob() {
   const servers = new VirtualCluster<unknown, unknown, unknown, unknown, unknown>()
   onTestFinished(servers.stop)
-  const queue = coordinate(servers.restart('a', { machine: combine(coordination) as never })).queue(
-    'q',
-  )
+  const queue = coordinate(servers.restart('a', { machine: combine(coordination) })).queue('q')
   duringTest(queue.work(() => 'sent'))
   const id = await servers.settle(queue.add('mail'))
   await servers.settle(queue.result(id))

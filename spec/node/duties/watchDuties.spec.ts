@@ -29,7 +29,7 @@ function createWorld(old = '', snapshotEntries = 20) {
       if (old.includes(id)) servers.releases.set(id, engine.raft)
       servers.restart(id, {
         members: [...'abc'],
-        machine: engine.combine({ app, ...parts.coordination }, { main: 'app' }) as never,
+        machine: engine.combine({ app, ...parts.coordination }, { main: 'app' }),
         ...{ electionTimeout: [3_000, 6_000], heartbeat: 1_000, shortcuts: true, snapshotEntries },
         random: () => 'abc'.indexOf(id) / 3,
         log: ({ code }) => /-(unused|overdue)/.test(code) && warnings.push(`${id} ${code}`),
