@@ -64,6 +64,7 @@ describe('options', () => {
       isInRealTime: true,
       hasAllBehaviours: true,
       isStrict: false,
+      checksAllInvariants: false,
       lastAcceptedLoss: 0,
       preVote: true,
       checkQuorum: true,
