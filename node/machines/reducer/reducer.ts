@@ -16,7 +16,7 @@ export const reducerOf =
   (state, command, context) => {
     const returned: unknown = machine.apply(state, command, context)
     if (!Array.isArray(returned)) check(returned)
-    else if (isStateAlone(state, returned))
+    else if (Array.isArray(state) && isStateAlone(state, returned))
       return Object.assign([returned[0] as S, returned[1] as R] as const, { isStateAlone: true })
     return returned as readonly [S, R]
   }

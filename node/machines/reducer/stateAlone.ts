@@ -5,8 +5,7 @@ import type { Reporting } from '../../notices/notices.ts'
  * Whether a reducer seems to return a list such as `[...state, command]` in place of `[state, result]`. The node can
  * only warn of it, because a replay must give the state that it gave before.
  */
-export function isStateAlone(state: unknown, returned: readonly unknown[]): boolean {
-  if (!Array.isArray(state)) return false
+export function isStateAlone(state: readonly unknown[], returned: readonly unknown[]): boolean {
   const [next] = returned
   if (Array.isArray(next) && next !== state[0]) return false
   return returned.length !== 2 || (state.length > 0 && next === state[0])

@@ -19,8 +19,10 @@ import type { Index, Members, NodeId, MembershipChange } from '../../types.ts'
  */
 
 /** Is a server a witness in the configuration in force, or in one that a truncation can restore? */
-export const isWitness = (configurations: Configurations, id: NodeId): boolean =>
-  configurations.some(({ witnesses }) => witnesses.includes(id))
+export function isWitness(configurations: Configurations, id: NodeId): boolean {
+  for (const { witnesses } of configurations) if (witnesses.includes(id)) return true
+  return false
+}
 
 /** Does this server have no state, because it is a witness or was one? */
 export const isStateless = ({ disk, configurations, config }: State): boolean =>
