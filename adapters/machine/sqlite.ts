@@ -103,8 +103,9 @@ function inThisThread<C, R, Q, A>(
 ): SqliteMachine<C, R, Q, A> {
   const withHandlers: DatabasePart['withHandlers'] = (wrap) =>
     inThisThread(file, { ...options, ...wrap(options) })
+  const machine = inTurn(file, localMachine(file, options))
   const { hasCoordination } = Object(Reflect.get(options, 'query')) as Coordinating
-  return Object.assign(inTurn(file, localMachine(file, options)), { withHandlers, hasCoordination })
+  return Object.assign(machine, { withHandlers, hasCoordination })
 }
 
 /** With jsdom, the global `URL` is not that of Node.js. */
