@@ -1,4 +1,4 @@
-import { BehaviorSubject, distinctUntilChanged, EMPTY, map, of, switchMap } from 'rxjs'
+import { BehaviorSubject, distinctUntilChanged, EMPTY, map, noop, of, switchMap } from 'rxjs'
 import type { Observable, ObservableInput, Subscription } from 'rxjs'
 import type { NodeId } from '../../lib/protocol/types.ts'
 import type { RaftNode } from '../../lib/types/node.ts'
@@ -99,7 +99,11 @@ export class TestServer<C, R, Q, A, S> {
   }
 
   #onClosed(): void {
-    if (!this.#hasEnded && this.#running?.closed === true) this.#onStopped()
+    const complete = (): void => {
+      if (!this.#hasEnded && this.#running?.closed === true) this.#onStopped()
+    }
+    // A node that stops within a step completes its streams after that step, and this one last.
+    this.#node.drain$.subscribe({ complete, error: noop })
   }
 
   #onStopped(): void {

@@ -1,4 +1,5 @@
 import { last } from 'rxjs'
+import { TestScheduler } from 'rxjs/testing'
 import { ConfigError, raft } from 'rxraft'
 import { cluster, productionCluster } from 'rxraft/testing'
 import { describe, expect, it, onTestFinished } from 'vitest'
@@ -58,5 +59,19 @@ describe.each(Object.entries({ cluster, productionCluster }))('in %s', (_, creat
     expect([known.get('c'), lastStates]).toEqual([leader, [0]])
     running.unsubscribe()
     expect(known.get('b')).toBe('a')
+  })
+
+  it('a watched stream of a leader completes at its graceful stop', () => {
+    const seen: unknown[] = []
+    new TestScheduler(() => undefined).run(({ hot }) => {
+      const servers = create(3, { machine, behavesLike: '0.8' })
+      servers.watch('a', (node) => node.state$.pipe(last())).subscribe((it) => seen.push(it))
+      servers.leader$('a').subscribe((it) => seen.push(it))
+      hot('30ms x').subscribe(() => void servers.node('a').stop())
+      servers.connect(hot('200ms |'))
+    })
+    expect(seen).toContain('a')
+    expect(seen).toContain(0)
+    expect(seen.filter((it) => it !== 0).at(-1)).toBeUndefined()
   })
 })
