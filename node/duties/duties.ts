@@ -16,7 +16,7 @@ export const SCHEDULES: Duty = {
   name: 'schedules',
   code: 'schedule-overdue',
   message:
-    'a stored schedule is overdue, because no server fires schedules. ' +
+    'a stored schedule is waiting, and no server fires schedules. ' +
     'Call coordinate(node) or serveCoordination(node) at the start of each server',
 }
 
@@ -40,12 +40,18 @@ export function delayingConsumers(
     .map(([name]) => dutyOfConsumer(name))
 }
 
+interface Due {
+  readonly due: readonly { readonly timing: { readonly startAt?: number } }[]
+}
+
 /** Asks the machine, because no other code of coordination runs on a server that never calls `coordinate`. */
 export const dueSchedules = (
   askMachine: NodeTools['askMachine'],
   now: number,
 ): Observable<Duty[]> =>
   askMachine(['coordination', { type: 'dueSchedules', now: Math.floor(now), from: [] }]).pipe(
-    map((found) => ((found as { due: readonly unknown[] }).due.length > 0 ? [SCHEDULES] : [])),
+    // A schedule that no server has planned yet is among the due ones.
+    map((found) => (found as Due).due.some(({ timing }) => (timing.startAt ?? 0) <= now)),
+    map((isWaiting) => (isWaiting ? [SCHEDULES] : [])),
     catchError(() => of([])),
   )

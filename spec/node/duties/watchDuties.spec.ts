@@ -110,6 +110,17 @@ it.each<[string, (world: World) => Promise<unknown>]>([
   ['a consumer that delays no snapshot', removeConsumer],
   ['a schedule that is not due', (world) => leaveSchedule(world, 600 * MINUTE)],
   [
+    'a schedule from a command that starts later',
+    async (world) => {
+      const { node, settle } = world.servers
+      const [when, options] = [{ every: MINUTE }, { startAt: new Date('2200-01-01') }]
+      await settle(coordinateOn(world, 'a').queue('q').setSchedule('planned', when, 1, options))
+      world.start('abc')
+      const schedule = { ...newSchedule('q', 'x', when, 1, options), after: 1 }
+      await settle(node('a').apply(['coordination', schedule]))
+    },
+  ],
+  [
     'a schedule of a paused queue',
     async (world) => {
       await leaveSchedule(world)
