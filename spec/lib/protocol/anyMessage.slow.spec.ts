@@ -73,7 +73,12 @@ function anyFact({ state, disk }: Server, pick: Pick): Fact | undefined {
       return disk.asked.length > 0 ? disk.work() : undefined
     case 'own':
       return pick<Fact>({ type: 'electionTimeout' }, { type: 'heartbeatTimeout' }, proposal(1, 'x'))
+    case 'message':
+      return anyArrival(state, pick)
   }
+}
+
+function anyArrival(state: State, pick: Pick): Fact {
   const id = pick(state.cluster.identity.id ?? 'a', 'a', 'b').padStart(32, '0')
   const identity = { id, isConfirmed: pick(true, false, false) }
   const message = anyMessage(state, id, pick)

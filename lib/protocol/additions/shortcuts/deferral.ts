@@ -1,6 +1,7 @@
 import { uses } from '../behaviours.ts'
 import { awaitsLeaderDisk } from './earlyCommits.ts'
 import type { Event } from '../../events.ts'
+import { holdsResults } from '../../holds.ts'
 import type { Progress } from '../../progress.ts'
 import { leaderOf, progressOf, type LeaderState, type State } from '../../state.ts'
 import type { Index } from '../../types.ts'
@@ -42,10 +43,10 @@ function isLateAck(state: State, role: LeaderState, progress: Progress, match: I
 
 /** Was the leader's disk faster than all followers, so that its save commits nothing, and releases nothing else? */
 function isEarlySave(state: State, role: LeaderState, sequence: number): boolean {
-  const { config, members, commitIndex, pendingSaves, heldResults, cluster } = state
+  const { config, members, commitIndex, pendingSaves, cluster } = state
   const [save] = pendingSaves
   if (save?.sequence !== sequence || save.afterSave.some(({ to }) => to !== config.id)) return false
-  if (heldResults.length > 0 || save.identity !== cluster.identityOnDisk) return false
+  if (holdsResults(state) || save.identity !== cluster.identityOnDisk) return false
   if (pendingSaves.length === 1 && role.progress.some((it) => awaitsLeaderDisk(state, it)))
     return false
   return (
