@@ -162,7 +162,7 @@ export const snapshots: readonly Mutant[] = [
     defect: 'What waits to be committed is counted in a log of which nothing stayed.',
     file: 'lib/protocol/log.ts',
     find: 'if (index >= log.lastIndex || log.length === 0) return 0',
-    replace: 'if (index >= log.lastIndex) return 0',
+    replace: 'if (index >= log.lastIndex || batchAt(log, 0)!.count === 0) return 0',
     setting: slowInstalls,
   },
 ]
