@@ -116,7 +116,7 @@ type Shared = Omit<ClusterOptions<unknown, unknown, unknown>, 'machine'>
  * ```
  *
  * A crash loses unsaved data and messages in flight. A running cluster always schedules timers, so
- * pass an end to `connect`. Without one, `testScheduler.run()` fails after 10,000 election timeouts.
+ * pass an end to `connect`. Without one, `testScheduler.run()` never returns, or with `behavesLike` fails after 10,000 election timeouts.
  *
  * Throws `ConfigError` for an invalid option.
  */
@@ -219,8 +219,10 @@ function createCluster<S, C, R, Q, A>(
     failures$: failed$.asObservable(),
     connect: (given$) => {
       if (running !== undefined) return running
-      const until$ =
-        given$ === undefined ? missingEnd(tracesOf(servers), faults.electionTimeout) : given$
+      // A released test may stop its cluster by itself, however late.
+      const limit = () =>
+        hasRelease ? missingEnd(tracesOf(servers), faults.electionTimeout) : NEVER
+      const until$ = given$ === undefined ? limit() : given$
       faults.checked(() => checkEnd(until$, options, ids, joinTest()))
       const end$ = concat(from(until$).pipe(take(1)), faults.overtime$)
       running = runServers([...servers.values()], faults, end$)
