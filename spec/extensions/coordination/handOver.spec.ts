@@ -62,9 +62,12 @@ async function start(
     coordinate(node, { sessionTimeout: 3_600_000 }).queue<string>('q'),
   )
   const log: string[] = []
-  nodes[0]!.commits$.subscribe(({ command }) => {
+  const indexes: number[] = []
+  nodes[0]!.commits$.subscribe(({ command, index }) => {
     const { type } = (Array.isArray(command) ? command[1] : command) as { type: string }
-    if (['book', 'look', 'add', 'work'].includes(type)) log.push(type)
+    if (!['book', 'look', 'add', 'work'].includes(type)) return
+    indexes[log.length] = index
+    log.push(type)
   })
   for (const [i, queue] of queues.entries()) {
     const handle = ({ value }: { value: string }): Observable<never> | Promise<unknown> => {
@@ -95,12 +98,10 @@ async function start(
     await new Promise((resolve) => setImmediate(() => resolve(handles[at]!.apply(given))))
     await calm()
     steps.stop()
-    const commit = steps.values
-      .map(({ applied }) => applied.flatMap(({ results }) => results as { command?: unknown }[]))
-      .find((results) => results.some(({ command }) => command && !Array.isArray(command)))
-    const isHandedOver = commit!.some(
-      ({ command }) => Array.isArray(command) && (command[1] as Order).type === ('work' as string),
-    )
+    // A database may apply one commit in several steps, if it takes long.
+    const [ordered, asked = Infinity] = indexes.slice(before)
+    const { state } = steps.values.find(({ state }) => state.commitIndex >= ordered!)!
+    const isHandedOver = state.commitIndex >= asked
     return { commands: log.slice(before).join(), isHandedOver }
   }
   await order(0, { type: 'book', job: 'first' })
