@@ -13,6 +13,9 @@ const folder = mkdtempSync(join(tmpdir(), 'rxraft-size-'))
 afterAll(() => removeDirectory(folder))
 const program = await bundle(new URL('sizeProcess.ts', import.meta.url), folder)
 
+/** A compiler in the background, or code that V8 drops between two readings, would count as state. */
+const STEADY_HEAP = ['--expose-gc', '--single-threaded', '--no-flush-bytecode']
+
 type Way = 'start' | 'restore' | 'install'
 
 /** Each task has a process of its own, because V8 would reuse the shapes of the running state. */
@@ -20,7 +23,7 @@ function tasksOf(names: readonly string[], scale: number) {
   const directory = mkdtempSync(join(folder, 'data-'))
   return async (task: 'fill' | Way, ...flags: string[]): Promise<number[]> => {
     const values = [program, directory, task, String(scale), ...names]
-    const child = forTest(startNode(['--expose-gc', '--single-threaded-gc', ...flags, ...values]))
+    const child = forTest(startNode([...STEADY_HEAP, ...flags, ...values]))
     await child.line(names.length - 1)
     await child.exited
     return child.lines().map(Number)

@@ -47,12 +47,18 @@ async function hold(shape: Shape, folder: string): Promise<void> {
   await Promise.all([node.stop(), first.stop()])
 }
 
-async function liveBytes({ isInNode = false }: Shape): Promise<number> {
-  // Another thread frees the buffers of one collection, and the next one waits for it.
-  for (let i = 0; i < 2; i++) {
+/** One reading can include garbage that waits for a later collection, so the lowest of several counts. */
+async function liveBytes(shape: Shape): Promise<number> {
+  const readings: number[] = []
+  for (let i = 0; i < 6; i++) {
     await setImmediate()
     gc!()
+    readings.push(usedBytes(shape))
   }
+  return Math.min(...readings)
+}
+
+function usedBytes({ isInNode = false }: Shape): number {
   const { heapUsed, arrayBuffers } = process.memoryUsage()
   // The buffers of a node are those of its log.
   return isInNode ? heapUsed : heapUsed + arrayBuffers
