@@ -52,6 +52,9 @@ const graphs = /* @__PURE__ */ new Packr({ structuredClone: true })
 /** msgpackr never shrinks its memory, so it gets new memory after a larger value. */
 const LARGE_BYTES = 2 * 1024 * 1024
 
+/** From this size on, filling the cache of keys again costs little beside the value. */
+const MANY_KEYS_BYTES = 32 * 1024
+
 /** Returns a view that is valid until the next call. The memory around it is not zeroed. */
 export const pack = (value: unknown, purpose: Purpose): Uint8Array =>
   packWith(purpose === 'state' ? trees : commands, value)
@@ -73,7 +76,14 @@ export function packWithPointers(value: unknown): Uint8Array | undefined {
 function packWith(packr: Msgpackr.Packr, value: unknown): Uint8Array {
   const bytes = packr.pack(value, RESET_BUFFER_MODE)
   if (bytes.length > LARGE_BYTES) packr.useBuffer(Uint8Array.prototype.slice.call(bytes, 0, 8192))
+  if (bytes.length > MANY_KEYS_BYTES) forgetKeys(packr)
   return bytes
+}
+
+/** msgpackr caches the keys of all records, which can take more memory than a state whose rows have ever new keys. */
+function forgetKeys(packr: Msgpackr.Packr): void {
+  const { structures } = packr as { readonly structures?: { transitions?: unknown } }
+  if (structures) structures.transitions = Object.create(null)
 }
 
 // Version 0.1.0 read 64 bits in a command as a number, so its logs must replay that way.

@@ -1,6 +1,7 @@
 import { Table } from 'rxraft/table'
 import { describe, expect, it } from 'vitest'
 import { message, msgpack, structuredCodec, type Codec } from '../../../lib/codec.ts'
+import { pack } from '../../../lib/codec/msgpackr.ts'
 import { PieceDecoder } from '../../../lib/codec/statePieces.ts'
 import { DecodedCommands } from '../../../node/machines/decodedCommands.ts'
 import { collectGarbage } from '../../support/memory.ts'
@@ -65,4 +66,12 @@ it('a restore does not keep the texts that a hook has parsed', () => {
     for (let i = 0; i < 80; i++) decoder.decode(codec.encode(String(i).padEnd(1e6)))
   }
   expect(heapOf(restore)).toBeLessThan(36e6)
+})
+
+it('the encoder keeps no keys of a large state', () => {
+  // msgpackr cleans up by itself, but never twice in a row.
+  for (const name of ['first', 'second', 'third']) {
+    const rows = () => Array.from({ length: 20_000 }, (_, i) => ({ [`${name}-${i}`]: i }))
+    expect(heapOf(() => void pack(rows(), 'state'))).toBeLessThan(1_000_000)
+  }
 })
