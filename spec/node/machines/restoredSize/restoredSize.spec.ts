@@ -14,16 +14,16 @@ afterAll(() => removeDirectory(folder))
 const program = await bundle(new URL('sizeProcess.ts', import.meta.url), folder)
 
 /** A compiler in the background, or code that V8 drops between two readings, would count as state. */
-const STEADY_HEAP = ['--expose-gc', '--single-threaded', '--no-flush-bytecode']
+const STEADY_HEAP = ['--single-threaded', '--no-flush-bytecode']
 
 type Way = 'start' | 'restore' | 'install'
 
 /** Each task has a process of its own, because V8 would reuse the shapes of the running state. */
 function tasksOf(names: readonly string[], scale: number) {
   const directory = mkdtempSync(join(folder, 'data-'))
-  return async (task: 'fill' | Way, ...flags: string[]): Promise<number[]> => {
+  return async (task: 'fill' | Way, flags = STEADY_HEAP): Promise<number[]> => {
     const values = [program, directory, task, String(scale), ...names]
-    const child = forTest(startNode([...STEADY_HEAP, ...flags, ...values]))
+    const child = forTest(startNode(['--expose-gc', ...flags, ...values]))
     await child.line(names.length - 1)
     await child.exited
     return child.lines().map(Number)
@@ -61,6 +61,9 @@ describe(
 /** What a process without a state needs. */
 const IDLE_MB = 20
 
+/** V8 can end so tight a heap for its garbage alone, so a server refuses sooner: `fullHeap.spec.ts` restarts it there. */
+const ONLY_LIVE_DATA = ['--no-detect-ineffective-gcs-near-heap-limit', '--no-incremental-marking']
+
 it.for(['wide rows in a table', 'nested rows in an array', 'jobs of addAll', 'schedules'])(
   'the peak of a restore is little more than its result: %s',
   { ...RELEASE, timeout: 300_000 },
@@ -68,6 +71,6 @@ it.for(['wide rows in a table', 'nested rows in an array', 'jobs of addAll', 'sc
     const run = tasksOf([name], 8)
     const [running] = await run('fill')
     const heap = Math.ceil(IDLE_MB + (1.1 * running!) / 2 ** 20)
-    expect(await run('start', `--max-old-space-size=${heap}`)).toHaveLength(1)
+    expect(await run('start', [...ONLY_LIVE_DATA, `--max-old-space-size=${heap}`])).toHaveLength(1)
   },
 )
