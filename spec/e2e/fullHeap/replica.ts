@@ -105,6 +105,10 @@ const inQueue = (add: Data['add']): Data => ({
     firstValueFrom(mails.work(() => {}, { concurrency: STEP }).pipe(take(STEP), toArray())),
 })
 
+/** By default `once` outlasts its job, and its timer takes as much memory. So only every second job makes room. */
+const withOnce = (value: number) =>
+  ({ value, once: textOf(value), ...(value % 2 === 0 && { onceUntil: 'end' }) }) as const
+
 const DATA = {
   rows: inTable(narrow),
   'wide rows': inTable(wide),
@@ -115,9 +119,7 @@ const DATA = {
     remove: () => arrays.apply({ type: 'shift' }),
   },
   'jobs of add': inQueue((from) => each(from, (n) => mails.add(n, { key: textOf(n) }))),
-  'jobs of addAll': inQueue((from) =>
-    mails.addAll(numbers(from).map((value) => ({ value, once: textOf(value) }))),
-  ),
+  'jobs of addAll': inQueue((from) => mails.addAll(numbers(from).map(withOnce))),
   'jobs of enqueue': inQueue((from) => each(from, (n) => rows.apply({ type: 'order', number: n }))),
   schedules: {
     add: (from) => each(from, (n) => mails.setSchedule(textOf(n), { every: 1e11 }, n)),
