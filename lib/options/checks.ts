@@ -124,6 +124,7 @@ const PRIORITIES = `an object with a whole number from 0 to ${HIGHEST_PRIORITY} 
 export function checkMembershipChange(plan: {
   readonly [K in keyof MembershipChange]?: unknown
 }): void {
+  assertOption('the change', plan, (plan ?? null) !== null, "an object such as { voters: ['d'] }")
   const wanted = plan.wantedVoters ?? 1
   assertOption('wantedVoters', wanted, isVoterCount(wanted), 'a whole number, 1 or more')
   for (const name of ['voters', 'learners', 'witnesses', 'remove'] as const) {
