@@ -47,11 +47,18 @@ export const EXEMPTIONS: readonly Exemption[] = [
   },
   {
     member: /^operators\.(propose|query)/,
-    state: /^node strict$/,
+    state: /^(thread: )?node strict$/,
     habit: /^unknown option$/,
     fault: /^only warns$/,
     reason:
       'strict covers a node and its methods, and an operator that threw would break released programs',
+  },
+  {
+    member: /^node\.onStop$/,
+    state: /^thread: \w+ (stopped|failed|fails later)$/,
+    habit: /^handler throws$/,
+    fault: /^warns without a reason$/,
+    reason: 'the logger has ended with its thread, so the console gets the error of the task',
   },
   {
     member: /^operators\.ofType$/,

@@ -53,9 +53,9 @@ function marking(cell: Cell) {
 }
 
 async function findMarks(cell: Cell): Promise<void> {
-  const { node } = cell.world
+  const { node, cluster } = cell.world
   const first = <T>(source: Observable<T>) => within(20, firstValueFrom(source)).catch(noop)
-  const state$ = cell.state.machine === 'sqlite' ? node.query(listItems()) : node.state$
+  const state$ = cell.state.machine === 'sqlite' ? node.query(listItems()) : cluster.server.state$
   if (hasMark(await first<unknown>(state$))) cell.fault('changes the replicated state')
   else if (hasMark((await first(node.status$))?.members)) cell.fault('changes the members')
   else if (cell.handled === 0 && cell.isServing && hasMark(await first(cell.open())))
@@ -79,7 +79,7 @@ const changingBorrowed = (change: (item: Item) => void): Habit => ({
     return async () => {
       seen.unsubscribe()
       await within(1_000, node.apply(put()))
-      const isChanged = hasMark(await within(1_000, firstValueFrom(node.state$)))
+      const isChanged = hasMark(await within(1_000, firstValueFrom(cluster.server.state$)))
       if (isChanged && !cluster.notices.includes('state-changed'))
         cell.fault('strict misses the change')
     }

@@ -84,9 +84,7 @@ export class Cluster {
   async startReplicas(): Promise<void> {
     const starts = (await this.#whereabouts()).map((where, at) =>
       replica({
-        ...this.#options(
-          () => this.subject !== undefined && this.nodes[at] === (this.#hidden ?? this.subject),
-        ),
+        ...this.#options(() => this.subject !== undefined && this.nodes[at] === this.server),
         ...where,
         machine: reducerMachine(),
         file: { unsafeNoFsync: true, segmentSize: 16_384 },
@@ -99,6 +97,11 @@ export class Cluster {
       if (this.setup.follows) return this.nodes.find((node) => node.id !== leader)?.id
       return leader ?? id
     })
+  }
+
+  /** The subject, or the node behind its handle, which alone has `state$`. */
+  get server(): Node {
+    return this.#hidden ?? this.subject
   }
 
   hideSubject(): void {
