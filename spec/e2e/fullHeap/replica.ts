@@ -106,8 +106,11 @@ const inQueue = (add: Data['add']): Data => ({
 })
 
 /** By default `once` outlasts its job, and its timer takes as much memory. So only every second job makes room. */
-const withOnce = (value: number) =>
-  ({ value, once: textOf(value), ...(value % 2 === 0 && { onceUntil: 'end' }) }) as const
+const withOnce = (value: number) => ({
+  value,
+  once: textOf(value),
+  ...(value % 2 === 0 && { onceUntil: 'end' as const }),
+})
 
 const DATA = {
   rows: inTable(narrow),
