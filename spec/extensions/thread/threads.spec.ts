@@ -15,15 +15,15 @@ import { add, ITEMS, machine, Refused } from './machine.ts'
 import type { Data } from './module.ts'
 
 const directory = temporaryDirectories()
-const [LED, PAUSED, APPLIED, HEAP] = [0, 1, 2, 3]
+const [LED, PAUSED, APPLIED, HEAP, LOCKED] = [0, 1, 2, 3, 4]
 
-async function start(own: Partial<Data['options']> = {}, given: ThreadOptions = {}) {
+async function start(own: Partial<Data['options']> = {}, given: ThreadOptions = {}, lock?: string) {
   const module = compile(fileURLToPath(new URL('module.ts', import.meta.url)), {
     rxraft: 'sources',
   })
   const options = { directory: directory(), file: { unsafeNoFsync: true }, ...own }
-  const counts = new Int32Array(new SharedArrayBuffer(16))
-  const workerData: Data = { options, counts }
+  const counts = new Int32Array(new SharedArrayBuffer(20))
+  const workerData: Data = { options, counts, lock }
   const node = await startThread<typeof machine>(module, { workerData, ...given })
   onTestFinished(() => node.stop({ timeout: 500 }))
   return { node, counts, options }
@@ -101,7 +101,9 @@ it(
 it('an application that hangs loses its leadership, its consumer and its lock', async () => {
   const discover = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
   const [hanging, ...others] = await Promise.all(
-    discover.map((listen, i) => start({ discover, listen }, { hangTimeout: i ? 600_000 : 1_000 })),
+    discover.map((listen, i) =>
+      start({ discover, listen }, { hangTimeout: i ? 600_000 : 1_000 }, 'lock'),
+    ),
   )
   const { node, counts } = hanging!
   const all = [node, ...others.map((it) => it.node)]
@@ -114,7 +116,7 @@ it('an application that hangs loses its leadership, its consumer and its lock', 
     .toBe(node.id)
   const handled: string[] = []
   for (const it of all) it.consume('mailer', () => handled.push(it.id), { after: 0 }).subscribe()
-  const [own, other] = [node, all[1]!].map((it) => coordinate(it, { sessionTimeout: 1_000 }))
+  const [own, other] = [node, all[1]!].map((it) => coordinate(it, { sessionTimeout: 10_000 }))
   const held = new Promise<AbortSignal>((resolve) =>
     own!
       .lock('lock')
@@ -122,10 +124,14 @@ it('an application that hangs loses its leadership, its consumer and its lock', 
       .subscribe({ error: noop }),
   )
   const signal = await held
+  const isLocked = () => others.some((it) => Atomics.load(it.counts, LOCKED) === 1)
+  await expect.poll(isLocked).toBe(true)
 
   const elections = () => others.reduce((sum, it) => sum + Atomics.load(it.counts, LED), 0)
   const before = elections()
   blockUntil(() => Atomics.load(counts, PAUSED) > 0 && elections() > before)
+  // A session outlasts an election, so an application that woke now would keep its lock.
+  blockUntil(() => !isLocked())
 
   await expect.poll(() => signal.aborted).toBe(true)
   await firstValueFrom(other!.lock('lock').holder$.pipe(filter((it) => it === undefined)))
