@@ -6,6 +6,8 @@ import { AdminCalls } from '../../../node/calls/adminCalls.ts'
 
 describe('an invalid membership change', () => {
   it.each([
+    ['the change', undefined],
+    ['the change', null],
     ['voters', { voters: [''] }],
     ['voters', { voters: 'b' }],
     ['learners', { learners: [7] }],
