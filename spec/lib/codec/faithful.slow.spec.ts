@@ -54,6 +54,11 @@ describe.each<[string, unknown]>([
     expect(shown(restored(state)) === shown(state)).toBe(true)
   })
 
+  it('comes back as it was from the decoder that stored results use', () => {
+    const codec = current.structuredCodec()
+    expect(shown(codec.decode(codec.encode(state))) === shown(state)).toBe(true)
+  })
+
   it('has the same data in earlier releases', () => {
     const bytes = Buffer.from(current.structuredCodec().encode(state))
     const hash = hashValue(state)
