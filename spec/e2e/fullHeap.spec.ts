@@ -52,9 +52,7 @@ for (const [heap, kind, inThread] of [...CELLS, [64, 'wide rows', true] as const
       await whenReady(c)
       expect(await c.call('count', kind)).toBe(count)
 
-      // A fifth of the data. Half the jobs of `addAll` leave their `once` behind.
-      const removed = ((kind === 'jobs of addAll' ? 2 : 1) * count) / 5
-      for (let from = 0; from < removed;) from = await b.call('remove', kind, from, 4)
+      for (let from = 0; from < count / 5;) from = await b.call('remove', kind, from, 4)
       for (const [i, it] of [a, b, c].entries()) await whenAccepted(it, kind, next + 1000 * i)
       expect([a, b, c].map((it) => it.isRunning)).toEqual([true, true, true])
       expect(processes.report()).not.toMatch(/FATAL|ExperimentalWarning/)

@@ -101,15 +101,11 @@ const inTable = (rowOf: (id: number) => object): Data => ({
 const inQueue = (add: Data['add']): Data => ({
   add,
   count: async () => (await mails.counts()).waiting,
+  // By default `once` outlasts its job, so limits.md says to lower `onceFor`.
   remove: () =>
-    firstValueFrom(mails.work(() => {}, { concurrency: STEP }).pipe(take(STEP), toArray())),
-})
-
-/** By default `once` outlasts its job, and its timer takes as much memory. So only every second job makes room. */
-const withOnce = (value: number) => ({
-  value,
-  once: textOf(value),
-  ...(value % 2 === 0 && { onceUntil: 'end' as const }),
+    firstValueFrom(
+      mails.work(() => {}, { concurrency: STEP, onceFor: 0 }).pipe(take(STEP), toArray()),
+    ),
 })
 
 const DATA = {
@@ -122,7 +118,9 @@ const DATA = {
     remove: () => arrays.apply({ type: 'shift' }),
   },
   'jobs of add': inQueue((from) => each(from, (n) => mails.add(n, { key: textOf(n) }))),
-  'jobs of addAll': inQueue((from) => mails.addAll(numbers(from).map(withOnce))),
+  'jobs of addAll': inQueue((from) =>
+    mails.addAll(numbers(from).map((value) => ({ value, once: textOf(value) }))),
+  ),
   'jobs of enqueue': inQueue((from) => each(from, (n) => rows.apply({ type: 'order', number: n }))),
   schedules: {
     add: (from) => each(from, (n) => mails.setSchedule(textOf(n), { every: 1e11 }, n)),
