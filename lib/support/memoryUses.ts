@@ -4,6 +4,8 @@ export interface MemoryUse {
   readonly count: number
   readonly unit: string
   readonly bytes: number
+  /** Says what frees a collection that no call deletes. It follows the word "which". */
+  readonly remedy?: string
 }
 
 /**

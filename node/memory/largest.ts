@@ -14,7 +14,11 @@ export interface Holdings {
 /** Estimates can be half the truth, and code takes memory too. Below this share, neither explains the gap. */
 const SMALL_SHARE = 1 / 5
 
-const LOG = 'the log'
+const LOG = {
+  name: 'the log',
+  unit: 'entries',
+  remedy: 'only lower snapshotBytes and snapshotTailBytes shrink',
+}
 
 /** A session without its results. */
 const SESSION_BYTES = 530
@@ -29,8 +33,7 @@ export function describeLargest(holdings: Holdings, used: number): string | unde
     if (largest === undefined || bytes < SMALL_SHARE * used)
       return `the cluster's data takes only about ${formatSize(bytes)}, and the application's own objects take the rest`
     const { name, count, unit } = largest
-    const remedy =
-      name === LOG ? ', which only lower snapshotBytes and snapshotTailBytes shrink' : ''
+    const remedy = largest.remedy === undefined ? '' : `, which ${largest.remedy}`
     return `the largest is ${printable(name)}, with ${formatCount(count)} ${unit} and about ${formatSize(largest.bytes)}${remedy}`
   } catch {
     // A proxy in the state has thrown, and the warning matters more than its detail.
@@ -50,7 +53,7 @@ export function heldBytes(holdings: Holdings): number {
 function measure({ machine, driver, log }: Holdings) {
   const facts = driver.facts()
   const state = driver.reducer && measureState(machine, driver.reducer.view().state)
-  const others = [{ ...log, name: LOG, unit: 'entries' }, ofSessions(facts), ofOutbox(facts)]
+  const others = [{ ...log, ...LOG }, ofSessions(facts), ofOutbox(facts)]
   return {
     bytes: (state?.bytes ?? 0) + sumOf(others).bytes,
     largest: sumOf(state?.largest ? [state.largest, ...others] : others).largest,

@@ -42,7 +42,10 @@ export function memoryUses(tables: Tables, countOf: (table: TableName) => number
     useOf('queues', 'queues'),
     useOf('schedules', 'schedules'),
     useOf('windows', 'limits'),
-    useOf('once', '`once` texts'),
+    {
+      ...useOf('once', '`once` texts'),
+      remedy: 'outlast their jobs by the option onceFor of work',
+    },
     useOf('locks', 'locks'),
   ]
 }

@@ -44,6 +44,17 @@ const add = (name: string, length: number, more = {}): CoordinationCommand => ({
   jobs: many(length, () => ({ value: BYTES, ...more })),
 })
 
+function doneWithOnce(take: number): CoordinationCommand[] {
+  const value = new Uint8Array(1)
+  const session = { id: 's', label: 's', timeout: 1000 }
+  const work = { type: 'work', name: 'mail', session, keep: 0, onceFor: 1000 } as const
+  return [
+    { type: 'add', name: 'mail', jobs: many(take, (i) => ({ value, once: `${i}` })) },
+    { ...work, take, reports: [] },
+    { ...work, take: 0, reports: many(take, (i) => ({ id: i + 1, fence: i + 1, result: value })) },
+  ]
+}
+
 describe('a server that is short of memory', () => {
   it.each<[string, () => unknown]>([
     [
@@ -87,6 +98,10 @@ describe('a server that is short of memory', () => {
     [
       'coordination, with 800 shared values and about 2 MB',
       () => coordinated(many(800, (i) => ({ type: 'set', name: `v${i}`, value: BYTES }))),
+    ],
+    [
+      'coordination, with 50 `once` texts and about 1 MB, which outlast their jobs by the option onceFor of work',
+      () => coordinated(doneWithOnce(50)),
     ],
   ])('names %s', (expected, state) => {
     expect(largestOf(state())).toBe(`the largest is ${expected}`)
