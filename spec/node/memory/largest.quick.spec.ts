@@ -2,6 +2,7 @@ import { combine, type ApplyContext } from 'rxraft'
 import { coordination, type CoordinationCommand } from 'rxraft/coordination'
 import { Table } from 'rxraft/table'
 import { describe, expect, it, vi } from 'vitest'
+import type { ResultOf } from '../../../extensions/coordination/protocol.ts'
 import { store } from '../../../kv/store/machine.ts'
 import { ConsumerPositions } from '../../../node/machines/common/consumerPositions.ts'
 import { noFacts } from '../../../node/machines/common/facts.ts'
@@ -44,15 +45,24 @@ const add = (name: string, length: number, more = {}): CoordinationCommand => ({
   jobs: many(length, () => ({ value: BYTES, ...more })),
 })
 
-function doneWithOnce(take: number): CoordinationCommand[] {
+function doneWithOnce(take: number) {
   const value = new Uint8Array(1)
   const session = { id: 's', label: 's', timeout: 1000 }
   const work = { type: 'work', name: 'mail', session, keep: 0, onceFor: 1000 } as const
-  return [
-    { type: 'add', name: 'mail', jobs: many(take, (i) => ({ value, once: `${i}` })) },
-    { ...work, take, reports: [] },
-    { ...work, take: 0, reports: many(take, (i) => ({ id: i + 1, fence: i + 1, result: value })) },
-  ]
+  const jobs = many(take, (i) => ({ value, once: `${i}` }))
+  const added = coordinated([{ type: 'add', name: 'mail', jobs }])
+  const machine = combine(coordination)
+  const [running, taken] = machine.apply(
+    added,
+    ['coordination', { ...work, take, reports: [] }],
+    context(2),
+  )
+  const reports = (taken as { value: ResultOf<'work'> }).value.jobs.map(([id, fence]) => ({
+    id,
+    fence,
+    result: value,
+  }))
+  return machine.apply(running, ['coordination', { ...work, take: 0, reports }], context(3))[0]
 }
 
 describe('a server that is short of memory', () => {
@@ -101,7 +111,7 @@ describe('a server that is short of memory', () => {
     ],
     [
       'coordination, with 50 `once` texts and about 1 MB, which outlast their jobs by the option onceFor of work',
-      () => coordinated(doneWithOnce(50)),
+      () => doneWithOnce(50),
     ],
   ])('names %s', (expected, state) => {
     expect(largestOf(state())).toBe(`the largest is ${expected}`)
