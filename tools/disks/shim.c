@@ -178,7 +178,18 @@ SHIM(int, scandir64,
   (const char *p, struct dirent64 ***all, int (*keep)(const struct dirent64 *), int (*order)(const struct dirent64 **, const struct dirent64 **)),
   (p, all, keep, order), "list", p)
 
+// The Node.js of conda-forge calls these names instead.
+int __open_2(const char *p, int flags) { return open(p, flags); }
+SHIM(ssize_t, pread, (int d, void *b, size_t n, off_t o), (d, b, n, o), "read", .fd = d)
+SHIM(ssize_t, pwrite, (int d, const void *b, size_t n, off_t o), (d, b, n, o), "write", .fd = d, .bytes = b, .offset = o)
+SHIM(int, ftruncate, (int d, off_t o), (d, o), "truncate", .fd = d, .offset = o)
+SHIM(int, statfs, (const char *p, struct statfs *s), (p, s), "statfs", p)
+SHIM(int, scandir,
+  (const char *p, struct dirent ***all, int (*keep)(const struct dirent *), int (*order)(const struct dirent **, const struct dirent **)),
+  (p, all, keep, order), "list", p)
+
 // Where the kernel cannot copy, Node.js reads and writes, and the journal gets the bytes.
+ssize_t sendfile(int to, int from, off_t *offset, size_t length) { return errno = EINVAL, -1; }
 ssize_t sendfile64(int to, int from, off64_t *offset, size_t length) { return errno = EINVAL, -1; }
 ssize_t copy_file_range(int from, off64_t *at, int to, off64_t *to_at, size_t length, unsigned flags) { return errno = ENOSYS, -1; }
 
