@@ -19,7 +19,7 @@ export interface ApiServerOptions extends Router {
  * URLs and would resolve the dots in a key such as `a/../b`.
  */
 export function createApiServer(service: ApiServerOptions): Server {
-  const server = httpServer(service.httpTls, isWebClient)
+  const server = httpServer(service.httpTls, handlesOffer)
   const connectionLimit = new ConnectionLimit(server, service.mayConnect ?? (() => true))
   server.on('request', (request, response) => {
     const refusal = request.url === HEALTH ? undefined : connectionLimit.refusalOf(request.socket)
@@ -49,6 +49,16 @@ const HEALTH = '/healthz'
 export const WEBSOCKET_PATH = '/clients'
 
 const isWebClient = ({ url }: IncomingMessage): boolean => url?.split('?')[0] === WEBSOCKET_PATH
+
+/**
+ * Node.js loses the requests that arrive together with an offer that it declines. It still gets the offers with a
+ * body, because version 26 has read that before `ignoreUpgrade` could put it back.
+ */
+const handlesOffer = (request: IncomingMessage): boolean =>
+  isWebClient(request) || !hasBody(request)
+
+const hasBody = ({ headers }: IncomingMessage): boolean =>
+  Number(headers['content-length']) > 0 || 'transfer-encoding' in headers
 
 /**
  * Ignores an offer to upgrade to a protocol that this server does not speak, such as h2c. Removes
