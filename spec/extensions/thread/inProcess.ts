@@ -62,7 +62,13 @@ export function handleOf(
     },
     errors,
   )
-  serve(replica as AnyReplica, callee, { hangTimeout: 10_000, options, serverOf, supervise: noop })
+  // Pulses go by real time, so a test whose virtual time has ended would warn into later tests.
+  serve(replica as AnyReplica, callee, {
+    hangTimeout: Infinity,
+    options,
+    serverOf,
+    supervise: noop,
+  })
   const { node } = createHandle(caller, caller.ask<Facts>('start'), options.codec)
   return { node, errors, toNode, toApplication }
 }
