@@ -56,10 +56,24 @@ const database = ({ sqlite }: Library, path: string, version: number) =>
     fingerprint: count,
   })
 
+function watchFingerprints(node: Node): ReadonlySet<number> {
+  const indexes = new Set<number>()
+  node.trace$
+    .pipe(
+      concatMap((trace) => (trace.type === 'step' ? trace.step.events : [])),
+      concatMap((event) => (event.type === 'applied' ? event.batches : [])),
+      concatMap(({ fingerprints = [] }) => fingerprints),
+    )
+    .subscribe(({ index }) => indexes.add(index))
+  return indexes
+}
+
 /** Servers on real disks. `a` begins alone, and gathers one fact of each kind. */
 export class Journey {
   readonly #network = network()
   readonly #nodes = new Map<string, Node>()
+  /** The entries at which each server has taken a fingerprint itself, since its latest start. */
+  readonly #fingerprinted = new Map<Node, ReadonlySet<number>>()
   /** The request of the command `once`, which the log has twice. */
   request!: RequestId
   /** The session of a client. Earlier releases know no owners. */
@@ -97,6 +111,7 @@ export class Journey {
       log: false,
     }) as unknown as Node
     this.#nodes.set(id, node)
+    this.#fingerprinted.set(node, watchFingerprints(node))
     node.connect()
     return node
   }
@@ -122,6 +137,11 @@ export class Journey {
     await lastValueFrom(a.upgrade())
     for (const command of ['x', 'y', 'z']) await a.apply(command)
     return a
+  }
+
+  /** Does this fingerprint come from before the way? Only a replay takes the early ones again. */
+  hasTravelled(index: number, node: Node): boolean {
+    return index <= this.failedAt || !this.#fingerprinted.get(node)!.has(index)
   }
 
   /** `b` gets the state of `a` as a snapshot. */

@@ -82,7 +82,7 @@ async function look(journey: Journey, node: Node): Promise<Seen> {
       outbox$.pipe(catchError((error: unknown) => of(codeOf(error)))),
     ),
     outcomes: comparison.outcomes.failed.includes(journey.failedAt),
-    fingerprints: fingerprints.taken.some(({ index }) => index < journey.failedAt + 10),
+    fingerprints: fingerprints.taken.some(({ index }) => journey.hasTravelled(index, node)),
     changes: comparison.changes && [
       comparison.changes.since,
       comparison.changes.versionHashes.length,
@@ -189,6 +189,14 @@ describe.each(rows)('%s: %s', (kind, way) => {
   it.each(Object.keys(WHOLE) as (keyof Seen)[])('%s', (fact) => {
     expect(seen[fact]).toEqual(expected[fact])
   })
+})
+
+it.each(KINDS)('%s: fingerprints arrive, however many entries elections add', async (kind) => {
+  const journey = new Journey(kind, newDirectory())
+  onTestFinished(() => journey.stop())
+  const a = await journey.gather()
+  for (let entry = 0; entry < 12; entry++) await firstValueFrom(a.session())
+  expect(await look(journey, await journey.addB())).toMatchObject({ fingerprints: true })
 })
 
 it('a journey gets the leadership back after an election', async () => {
