@@ -1,14 +1,22 @@
 // What a server names when its memory runs short. Unlike the query `space`, it reads few rows whatever the size.
 
 import { quoteName, type MemoryUse } from 'rxraft/internal'
+import type { SpaceUse } from '../protocol.ts'
 import { sizeOfSchedule } from './heap.ts'
-import { sizeOf } from './jobs.ts'
+import { jobsIn, sizeOf } from './jobs.ts'
 import { ROW_BYTES, rowsOf, SAMPLE, usesOfQueue } from './space.ts'
 import type { TableName, Tables } from './tables.ts'
 
 /** The longest queue is sought among so many. */
 const MAX_QUEUES = 1000
 const SAMPLED_QUEUES = 8
+
+/** A lower `onceFor` only helps before the jobs are done. */
+function leavesOnce(tables: Tables, queue: string, kind: SpaceUse['kind']): boolean {
+  const state = (['waiting', 'delayed'] as const).find((it) => kind === `${it} jobs`)
+  const jobs = state === undefined ? [] : jobsIn(tables, queue, state, SAMPLE)
+  return jobs.some(({ once, onceUntil }) => once !== undefined && onceUntil === undefined)
+}
 
 export function memoryUses(tables: Tables, countOf: (table: TableName) => number): MemoryUse[] {
   const useOf = (table: TableName, unit: string, sizes: readonly number[] = []): MemoryUse => {
@@ -25,6 +33,10 @@ export function memoryUses(tables: Tables, countOf: (table: TableName) => number
       count,
       unit: kind,
       bytes,
+      ...(leavesOnce(tables, queue!, kind) && {
+        remedy:
+          'leave their `once` texts in memory for a while, so lower the option onceFor of work first',
+      }),
     }))
   const inOtherQueues = (all: MemoryUse): MemoryUse => {
     const named = longest.filter(({ unit }) => unit.endsWith(all.unit))

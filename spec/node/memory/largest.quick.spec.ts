@@ -117,6 +117,16 @@ describe('a server that is short of memory', () => {
     expect(largestOf(state())).toBe(`the largest is ${expected}`)
   })
 
+  it.each([
+    ['waiting', 0],
+    ['delayed', 1000],
+  ])('names onceFor while the jobs with `once` are still %s', (state, delay) => {
+    const jobs = many(800, (i) => ({ value: BYTES, once: `${i}`, delay }))
+    expect(largestOf(coordinated([{ type: 'add', name: 'mail', jobs }]))).toMatch(
+      new RegExp(`800 ${state} jobs .* lower the option onceFor of work first$`),
+    )
+  })
+
   it('names the keys or the queues of the store', () => {
     const withKeys = many(1000, (i) => i).reduce(
       (state, i) => store.apply(state, ['put', `k${i}`, BYTES, null], context(i + 1))[0],
