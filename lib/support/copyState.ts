@@ -58,7 +58,9 @@ function copyProperties(value: object, copies: Copies): object {
   const made: object = Array.isArray(value) ? [] : (Object.create(prototypeOf(value)) as object)
   copies.set(value, made)
   let isSame = isFrozen
-  for (const key of Reflect.ownKeys(value)) {
+  const [items, others] = keysOf(value)
+  for (let i = 0; i < items + others.length; i++) {
+    const key = i < items ? i : others[i - items]!
     const property: Property = Object.getOwnPropertyDescriptor(value, key)!
     const item = copy(property.value, copies)
     if (item !== property.value) {
@@ -72,6 +74,13 @@ function copyProperties(value: object, copies: Copies): object {
   }
   if (isSame) return value
   return isFrozen ? Object.freeze(made) : made
+}
+
+/** Only counts the indexes of an array without holes, because their texts take half as much as small rows. */
+function keysOf(value: object): readonly [items: number, others: PropertyKey[]] {
+  const keys = Reflect.ownKeys(value)
+  const isDense = Array.isArray(value) && keys[value.length] === 'length'
+  return isDense ? [value.length, keys.slice(value.length)] : [0, keys]
 }
 
 type Property = PropertyDescriptor & { value?: unknown }

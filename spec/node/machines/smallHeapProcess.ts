@@ -82,10 +82,13 @@ const cases: Record<string, () => Promise<unknown>> = {
   "a client's commits": () => whole(client.commits(1)),
   'a consumer': async () => {
     const seen: boolean[] = []
+    const reading = new Subscription()
     await new Promise<void>((resolve, error) => {
       const handle = (commit: object) => void (seen.push(isWhole(commit)) === MANY && resolve())
-      node.consume('reader', handle, { after: 0 }).subscribe({ error })
+      reading.add(node.consume('reader', handle, { after: 0 }).subscribe({ error }))
     })
+    // It would decode the entry of a larger server while the next case fills the heap.
+    reading.unsubscribe()
     return sum(seen)
   },
   'idle consumers': async () => {

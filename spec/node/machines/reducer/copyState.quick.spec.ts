@@ -59,6 +59,16 @@ describe('a copy of the initial state', () => {
     expect(copyState(7)).toBe(7)
   })
 
+  it.each([
+    ['without holes', ['a', 'b']],
+    ['with as many holes as other properties', Object.assign(Array<string>(2), { 1: 'b' })],
+  ])('a copied array %s keeps its other properties', (_, items) => {
+    const array = Object.assign(items, { total: { n: 2 } })
+    const copy = copyState(array)
+    expect(Object.getOwnPropertyDescriptors(copy)).toEqual(Object.getOwnPropertyDescriptors(array))
+    expect(copy.total).not.toBe(array.total)
+  })
+
   it('a copied state keeps the class of binary values', () => {
     const { buffer, floats, view, memory } = copyState({
       buffer: Buffer.from('ab'),
