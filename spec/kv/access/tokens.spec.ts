@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import {
   closeSync,
   mkdtempSync,
@@ -29,7 +30,6 @@ import { serverPasses } from '../../../kv/access/serverPass.ts'
 import { createToken } from '../../../extensions/admin/access/tokens.ts'
 import { rxraft } from '../rxraft.ts'
 import { aText, containing, leading, stopAll, type Running } from '../support.ts'
-import { eventually } from '../../../tools/rig/eventually.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'rxraft-access-'))
 afterAll(() => rmSync(directory, { recursive: true }))
@@ -217,7 +217,7 @@ describe('a server with an access file', () => {
 
   it('removing a line from the access file revokes the token and ends its watches', async () => {
     const watch = running.ask('/watch', { headers: as(reader) }).catch(() => 'cut off')
-    await eventually(async () => (await running.clients()) > 0 || undefined)
+    await once(running.server, 'request')
     write(lineOfWriter)
     expect(await watch).toBe('cut off')
     expect(told).toEqual([containing('gives access to 1 token or certificate')])
