@@ -38,7 +38,7 @@ for (const path of process.argv.slice(2)) {
 
 for (const { name, message } of failures.slice(0, SHOWN_FAILURES)) {
   console.log(`FAIL ${name}`)
-  for (const line of message.split('\n', SHOWN_LINES)) console.log(`  ${line.slice(0, 200)}`)
+  for (const line of message.split('\n', SHOWN_LINES)) console.log(`  ${line.slice(0, 1_000)}`)
 }
 const failed = failures.length
 console.log(`${passed} passed, ${failed} failed` + (skipped > 0 ? `, ${skipped} skipped` : ''))

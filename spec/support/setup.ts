@@ -1,10 +1,14 @@
 import fc from 'fast-check'
+import { chai } from 'vitest'
 // This file runs before each spec, and what it imports once in each process.
 import './equalBytes.ts'
 import { recordProcessorTime } from './processorTime.ts'
 
 // Property tests try the same values in every run, unless `SEED` asks for others.
 fc.configureGlobal({ seed: Number(process.env['SEED'] ?? 1) })
+
+// The summary of CI has no diff, so the message of a failure must show the values.
+chai.config.truncateThreshold = 600
 
 const costs = process.env['COSTS']
 if (costs !== undefined && process.platform === 'linux') recordProcessorTime(costs)
