@@ -11,6 +11,7 @@ import {
   hasNoticed,
   idOf,
   isReady,
+  warningsOf,
   type Fleet,
   type Host,
   type Scenarios,
@@ -81,6 +82,14 @@ export const sameHostScenarios: Scenarios = {
     assert.deepEqual(fleet.failedWrites, [])
     assert.equal(fleet.hosts.length, 9)
     assert.ok(!fleet.hosts.some((host) => hasNoticed(host, 'left-as-voter')))
+  },
+
+  async 'the only process hands over to a new one, and neither warns of that'(fleet) {
+    await scale(fleet, 1)
+    await reload(fleet)
+    await fleet.run(11_000)
+    await fleet.verify()
+    assert.deepEqual(fleet.hosts.map(warningsOf), [['new-cluster'], []])
   },
 
   async 'after all processes have stopped at once, one is enough'(fleet) {
