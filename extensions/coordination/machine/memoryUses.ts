@@ -5,16 +5,20 @@ import type { SpaceUse } from '../protocol.ts'
 import { sizeOfSchedule } from './heap.ts'
 import { jobsIn, sizeOf } from './jobs.ts'
 import { ROW_BYTES, rowsOf, SAMPLE, usesOfQueue } from './space.ts'
-import type { TableName, Tables } from './tables.ts'
+import type { StoredState, TableName, Tables } from './tables.ts'
 
 /** The longest queue is sought among so many. */
 const MAX_QUEUES = 1000
 const SAMPLED_QUEUES = 8
 
+const UNSTARTED: Partial<Record<SpaceUse['kind'], readonly StoredState[]>> = {
+  'waiting jobs': ['waiting', 'blocked'],
+  'delayed jobs': ['delayed'],
+}
+
 /** A lower `onceFor` only helps before the jobs are done. */
 function leavesOnce(tables: Tables, queue: string, kind: SpaceUse['kind']): boolean {
-  const state = (['waiting', 'delayed'] as const).find((it) => kind === `${it} jobs`)
-  const jobs = state === undefined ? [] : jobsIn(tables, queue, state, SAMPLE)
+  const jobs = (UNSTARTED[kind] ?? []).flatMap((state) => jobsIn(tables, queue, state, SAMPLE))
   return jobs.some(({ once, onceUntil }) => once !== undefined && onceUntil === undefined)
 }
 
@@ -35,7 +39,7 @@ export function memoryUses(tables: Tables, countOf: (table: TableName) => number
       bytes,
       ...(leavesOnce(tables, queue!, kind) && {
         remedy:
-          'leave their `once` texts in memory for a while, so lower the option onceFor of work first',
+          'leave their `once` texts in memory for a while, so lower the option onceFor of work first, if duplicates may get in sooner',
       }),
     }))
   const inOtherQueues = (all: MemoryUse): MemoryUse => {

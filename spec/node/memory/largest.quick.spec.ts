@@ -123,8 +123,13 @@ describe('a server that is short of memory', () => {
   ])('names onceFor while the jobs with `once` are still %s', (state, delay) => {
     const jobs = many(800, (i) => ({ value: BYTES, once: `${i}`, delay }))
     expect(largestOf(coordinated([{ type: 'add', name: 'mail', jobs }]))).toMatch(
-      new RegExp(`800 ${state} jobs .* lower the option onceFor of work first$`),
+      new RegExp(`800 ${state} jobs .* lower the option onceFor of work first, if duplicates may`),
     )
+  })
+
+  it('names onceFor while the jobs with `once` wait behind a key', () => {
+    const jobs = many(800, (i) => ({ value: BYTES, key: 'k', ...(i > 0 && { once: `${i}` }) }))
+    expect(largestOf(coordinated([{ type: 'add', name: 'mail', jobs }]))).toContain('onceFor')
   })
 
   it('names the keys or the queues of the store', () => {
