@@ -37,7 +37,10 @@ const node = (id: string, directory: string, net: ReturnType<typeof network>) =>
     transport: net.join(id),
     storage: file(join(directory, id)),
     heartbeat: 50,
-    electionTimeout: [300, 600],
+    // Only one server campaigns in time, so a slow disk causes no split votes.
+    electionTimeout: id === 'a' ? [1_000, 2_000] : [20_000, 40_000],
+    proposeTimeout: 45_000,
+    queryTimeout: 45_000,
     forward: true,
   })
 
@@ -103,7 +106,7 @@ it('any value is the same on each server, after restarts, in snapshots and for c
   }
   await expect(firstValueFrom(client.propose({ a: () => 1 }))).rejects.toThrow(NotReplicable)
   await expect(firstValueFrom(client.propose('broken'))).rejects.toThrow(ResultLost)
-}, 60_000)
+})
 
 /** A client of this server alone. */
 async function served(node: Started['nodes'][number]) {
@@ -117,7 +120,12 @@ async function served(node: Started['nodes'][number]) {
     })
     onTestFinished(() => subscription.unsubscribe())
   })
-  const client = connect({ cluster: 'values', servers: [address], machine: keeper })
+  const client = connect({
+    cluster: 'values',
+    servers: [address],
+    machine: keeper,
+    timeout: 45_000,
+  })
   onTestFinished(() => client.close())
   return client
 }

@@ -156,7 +156,15 @@ describe('a server whose heap fills', () => {
     const heap = { own: 30, puts: 0 }
     pretendHeap(() => heap.own + each * heap.puts)
     const machine = combine({ counter, ...coordination }, { main: 'counter' })
-    const node = raft({ id: 'a', machine, heartbeat: 5, electionTimeout: [10, 20], log: false })
+    const node = raft({
+      id: 'a',
+      machine,
+      heartbeat: 5,
+      electionTimeout: [10, 20],
+      proposeTimeout: 45_000,
+      queryTimeout: 45_000,
+      log: false,
+    })
     node.select((state) => state.counter!).subscribe((count) => (heap.puts = count))
     const running = node.connect()
     onTestFinished(() => running.unsubscribe())
@@ -236,9 +244,7 @@ describe('a server whose heap fills', () => {
 
   it('lets no burst of small commands into the log whose handlers make much data', async () => {
     const { node, heap } = await server(0.5)
-    const puts = Array.from({ length: 1000 }, () =>
-      node.apply({ type: 'put' }, { timeout: 45_000 }),
-    )
+    const puts = Array.from({ length: 1000 }, () => node.apply({ type: 'put' }))
     expect((await Promise.allSettled(puts)).at(-1)).toMatchObject({ reason: refusalOf('a') })
     expect(heap.own + 0.5 * heap.puts).toBeLessThan(96)
   })
