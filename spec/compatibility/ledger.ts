@@ -35,7 +35,15 @@ export function open(directory: string, upgrades: readonly number[] = [1]) {
   const till = tillOf(upgrades.length)
   const machine = combine({ till, ...coordination }, { upgrades: { till: upgrades } })
   const timeouts = { proposeTimeout: 60_000, queryTimeout: 60_000 }
-  const node = raft({ id: 'a', machine, storage: file(directory), log: false, ...timeouts })
+  // Without `snapshotEntries`, a busy host would cause a snapshot, because applying takes long.
+  const node = raft({
+    id: 'a',
+    machine,
+    storage: file(directory),
+    snapshotEntries: 10_000,
+    log: false,
+    ...timeouts,
+  })
   node.status$.subscribe({ error: () => undefined })
   node.connect()
   const own = partsOf(node, machine).till

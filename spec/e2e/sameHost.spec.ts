@@ -9,7 +9,7 @@ const programWith = (options: string, more: string): string => `
   import { replica } from 'rxraft/replica'
 
   const machine = { initial: 0, apply: (count, by) => [count + by, count + by] }
-  const node = await replica({ machine, directory: 'data', sameHost: true, ${options} })
+  const node = await replica({ machine, directory: 'data', sameHost: true, proposeTimeout: 45_000, ${options} })
   node.onStop(() => console.log('stopping'))
   ${more}
   console.log('count', await node.apply(1))`
@@ -80,7 +80,7 @@ it('SQLite in a worker thread has a database in each place', async () => {
     import { replica } from 'rxraft/replica'
 
     const machine = sqlite(new URL('sum.js', import.meta.url))
-    const node = await replica({ machine, directory: 'data', sameHost: true })
+    const node = await replica({ machine, directory: 'data', sameHost: true, proposeTimeout: 45_000 })
     console.log(await node.apply(1), machine.location.path)`)
   const module = `
     import { sqlite } from 'rxraft/machine/sqlite'

@@ -13,6 +13,7 @@ import { commitsFrom, propose } from '../../../operators/index.ts'
 import { releasedCommands } from './released.ts'
 import { anything } from './values.ts'
 import { removeDirectory } from '../../support/removeDirectory.ts'
+import { PATIENT } from '../../support/patient.ts'
 
 /** Keeps what it is given, and gives it back. */
 const keeper: Machine<readonly unknown[], unknown, unknown, 'all', readonly unknown[]> = {
@@ -39,8 +40,7 @@ const node = (id: string, directory: string, net: ReturnType<typeof network>) =>
     heartbeat: 50,
     // Only one server campaigns in time, so a slow disk causes no split votes.
     electionTimeout: id === 'a' ? [1_000, 2_000] : [20_000, 40_000],
-    proposeTimeout: 45_000,
-    queryTimeout: 45_000,
+    ...PATIENT,
     forward: true,
   })
 

@@ -14,6 +14,7 @@ import { freePort } from '../../../tools/rig/ports.ts'
 import { released } from '../../../tools/rig/released.ts'
 import { pretendHeap } from '../../support/pretendedHeap.ts'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
+import { PATIENT } from '../../support/patient.ts'
 
 type Node = RaftNode<unknown, unknown, unknown, unknown>
 
@@ -161,8 +162,7 @@ describe('a server whose heap fills', () => {
       machine,
       heartbeat: 5,
       electionTimeout: [10, 20],
-      proposeTimeout: 45_000,
-      queryTimeout: 45_000,
+      ...PATIENT,
       log: false,
     })
     node.select((state) => state.counter!).subscribe((count) => (heap.puts = count))
