@@ -61,7 +61,9 @@ describe('three servers', () => {
   })
 
   test('a leader transfers leadership when it is stopped', async () => {
-    servers.startAll()
+    // Only a transfer makes `b` or `c` the leader, however long `a` stands still.
+    servers.start('a', { args: ['--election-timeout=4000-5000'] })
+    for (const id of 'bc') servers.start(id, { args: ['--election-timeout=60000-90000'] })
     const leader = await servers.leader()
     for (const server of servers.running.values()) await whenReady(server)
     expect(await servers.stop(leader.id, 'SIGTERM')).toEqual({ code: 0, signal: null })
