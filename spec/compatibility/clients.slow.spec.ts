@@ -106,6 +106,7 @@ it.each([
   ['no check', '0.5', {}],
   ['`allow`', '0.6', { allow: ALL }],
   ['`allow`', '0.7', { allow: ALL }],
+  ['`allow`', '0.8', { allow: ALL }],
   [
     'the two functions for an upgrade',
     '0.5',
@@ -166,7 +167,7 @@ it('a live query says that servers of 0.5 lack it, and runs on the first upgrade
   expect(answers).toEqual([0, 1])
 })
 
-it.each(['0.5', '0.6', '0.7'] as const)(
+it.each(['0.5', '0.6', '0.7', '0.8'] as const)(
   'a client writes and acknowledges through a new follower of a leader of %s',
   async (release) => {
     const machine: typeof counter = {
@@ -190,7 +191,7 @@ it.each(['0.5', '0.6', '0.7'] as const)(
   },
 )
 
-it.each(['0.5', '0.7'] as const)(
+it.each(['0.5', '0.7', '0.8'] as const)(
   'a client reconnects to servers of %s, and names their refusal',
   async (release) => {
     const { addresses } = await clusterOf(release)

@@ -5,7 +5,7 @@ import * as today from './versionedMarbles.ts'
 
 const PROGRAM = fileURLToPath(new URL('versionedMarbles.ts', import.meta.url))
 
-it.each(['0.6', '0.7'] as const)(
+it.each(['0.6', '0.7', '0.8'] as const)(
   'a machine with a version has the indexes and the columns of %s in `productionCluster`',
   async (release) => {
     const old = (await import(pathToFileURL(await released(PROGRAM, release)).href)) as typeof today

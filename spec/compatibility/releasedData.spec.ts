@@ -14,6 +14,8 @@ describe.each([
   ['SQLite', '0.6'],
   ['a table', '0.7'],
   ['SQLite', '0.7'],
+  ['a table', '0.8'],
+  ['SQLite', '0.8'],
 ] as const)('%s with jobs, written by %s', (kind, release) => {
   /** One booking is in a snapshot, and one in the log behind it. */
   async function written() {

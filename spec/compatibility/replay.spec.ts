@@ -17,27 +17,30 @@ async function using<T>(server: Server, use: (server: Server) => Promise<T>): Pr
   }
 }
 
-describe.each(['0.7'] as const)('sessions, consumers, jobs and versions of %s', (release) => {
-  it.each(['a log', 'a snapshot'])('replay from %s as in that release', async (kind) => {
-    const old = await importWithDriver<typeof today>(PROGRAM, release)
-    const [directory, hasSnapshot] = [newDirectory(), kind === 'a snapshot']
-    await using(old.open(directory, []), ({ ready }) => ready())
-    const request = await using(old.open(directory), ({ write }) => write(hasSnapshot))
-    expect(readdirSync(directory).some((name) => /snapshot|state-/.test(name))).toBe(hasSnapshot)
-    function copy(): string {
-      const target = newDirectory()
-      cpSync(directory, target, { recursive: true })
-      return target
-    }
+describe.each(['0.7', '0.8'] as const)(
+  'sessions, consumers, jobs and versions of %s',
+  (release) => {
+    it.each(['a log', 'a snapshot'])('replay from %s as in that release', async (kind) => {
+      const old = await importWithDriver<typeof today>(PROGRAM, release)
+      const [directory, hasSnapshot] = [newDirectory(), kind === 'a snapshot']
+      await using(old.open(directory, []), ({ ready }) => ready())
+      const request = await using(old.open(directory), ({ write }) => write(hasSnapshot))
+      expect(readdirSync(directory).some((name) => /snapshot|state-/.test(name))).toBe(hasSnapshot)
+      function copy(): string {
+        const target = newDirectory()
+        cpSync(directory, target, { recursive: true })
+        return target
+      }
 
-    const expected = await using(old.open(copy()), ({ contents }) => contents(request))
-    expect(expected).toMatchObject({
-      ...{ sum: 827, version: 1, repeated: { result: 807 }, booked: [807, 827] },
-      jobs: [1, 7, 0, 7, 20].map((value) => ({ value })),
+      const expected = await using(old.open(copy()), ({ contents }) => contents(request))
+      expect(expected).toMatchObject({
+        ...{ sum: 827, version: 1, repeated: { result: 807 }, booked: [807, 827] },
+        jobs: [1, 7, 0, 7, 20].map((value) => ({ value })),
+      })
+      expect(await using(today.open(copy()), ({ contents }) => contents(request))).toEqual(expected)
+      await expect(using(today.open(copy(), [2]), ({ ready }) => ready())).rejects.toThrow(
+        'upgrades: { till: [1] }',
+      )
     })
-    expect(await using(today.open(copy()), ({ contents }) => contents(request))).toEqual(expected)
-    await expect(using(today.open(copy(), [2]), ({ ready }) => ready())).rejects.toThrow(
-      'upgrades: { till: [1] }',
-    )
-  })
-})
+  },
+)

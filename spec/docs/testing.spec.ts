@@ -21,6 +21,7 @@ const RELEASED = [
   join(sourcesOf('0.4'), 'docs/guide/testing.md'),
   join(sourcesOf('0.4'), 'docs/guide/coordination/README.md'),
   join(sourcesOf('0.7'), 'docs/guide/testing.md'),
+  join(sourcesOf('0.8'), 'docs/guide/testing.md'),
 ]
 
 // The folder is in the project, so that `rxraft` resolves to the sources, and `vitest` to the running one.
@@ -58,6 +59,7 @@ it.each([
   ['today', '.'],
   ['0.4', sourcesOf('0.4')],
   ['0.7', sourcesOf('0.7')],
+  ['0.8', sourcesOf('0.8')],
 ])('the marble test of the tutorial of %s passes', async (_, root) => {
   const tutorial = blocksOf(join(root, 'docs/guide/getting-started.md'))
   const [machine, test] = ['machine.ts', 'machine.test.ts'].map(

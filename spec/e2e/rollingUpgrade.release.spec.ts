@@ -57,7 +57,7 @@ function startLoad(clients: readonly Create[]) {
   return { versions, failures, whenAllWrote, stop }
 }
 
-test.each(['0.1', '0.2', '0.7'] as const)(
+test.each(['0.1', '0.2', '0.7', '0.8'] as const)(
   'no write with retries fails while three servers of version %s are upgraded one by one',
   { timeout: 180_000 },
   async (release) => {

@@ -17,7 +17,7 @@ async function ledBy(release: Release): Promise<Stores> {
   return stores
 }
 
-it.each(['0.5', '0.6', '0.7'] as const)(
+it.each(['0.5', '0.6', '0.7', '0.8'] as const)(
   'the limits hold through a follower under a leader of %s',
   async (release) => {
     await expectLimitsThroughFollower(await ledBy(release))

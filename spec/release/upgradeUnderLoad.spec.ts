@@ -18,6 +18,7 @@ const PROGRAMS = {
   '0.4': 'busyReplicaOf04.ts',
   '0.6': 'busyReplicaOf04.ts',
   '0.7': 'busyReplicaOf04.ts',
+  '0.8': 'busyReplicaOf04.ts',
 }
 type Release = keyof typeof PROGRAMS
 
@@ -124,6 +125,8 @@ it.each([
   ['0.6', 'SQLite'],
   ['0.7', 'table'],
   ['0.7', 'SQLite'],
+  ['0.8', 'table'],
+  ['0.8', 'SQLite'],
 ] as const)(
   'replicas of %s with jobs and a consumer upgrade under load, past two fingerprints at each step: %s',
   async (release, kind) => {

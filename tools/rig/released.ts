@@ -16,12 +16,13 @@ const COMMITS = {
   '0.5': '2ad06f1',
   '0.6': '9463fa0',
   '0.7': 'af877a9',
+  '0.8': 'fdcaa62c',
 } as const
 
 export type Release = keyof typeof COMMITS
 
 /** The release that specs and benchmarks compare this tree with. */
-export const LAST_RELEASE = '0.7' satisfies Release
+export const LAST_RELEASE = '0.8' satisfies Release
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 

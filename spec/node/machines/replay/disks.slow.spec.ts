@@ -127,7 +127,7 @@ describe.each(['this thread', 'a worker thread'])('SQLite in %s', (thread) => {
   })
 })
 
-it.each(['0.1', '0.2', '101af34', '620b42d', '0.4', '0.6', '0.7'] as const)(
+it.each(['0.1', '0.2', '101af34', '620b42d', '0.4', '0.6', '0.7', '0.8'] as const)(
   'a directory of %s opens with its failures, is checked from then on, and can go back',
   async (release) => {
     const path = await released(
