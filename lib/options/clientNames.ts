@@ -10,7 +10,7 @@ const SERVING = `listen maxClients maxDescriptors maxRequests addressOf results 
   checkQuestion checkCommits forward`
 
 export const CLIENT_NAMES = {
-  connect: `servers token WebSocket machine codec results timeout maxInFlight ordered maxWaiting discover
+  connect: `servers token userOf WebSocket machine codec results timeout maxInFlight ordered maxWaiting discover
     ${CONNECTION} ${DIALING}`,
   'client.propose': 'timeout project',
   'client.apply': 'timeout signal',

@@ -4,8 +4,9 @@ import { resolveLimits, type ConnectionLimits } from '../../net/limits.ts'
 import type { TcpOptions } from '../../transport/tcp/settings.ts'
 import { checkCluster } from '../protocol/checkCluster.ts'
 import { toHex } from '../protocol/hmacAuth.ts'
-import { LoginPeriods } from './loginPeriods.ts'
+import { Logins } from './logins.ts'
 import { checkToken, type TokenSource } from './tokenSource.ts'
+import { resolveUserOf, type UserOf } from './userOf.ts'
 
 /** Who a client is, how it proves that, and its limits. */
 export interface ClientConfig
@@ -22,7 +23,7 @@ export interface ClientConfig
   readonly mayRest: boolean
   /** The token that it shows when it opens a WebSocket. */
   readonly token?: TokenSource
-  readonly periods: LoginPeriods
+  readonly logins: Logins
   /** Calls a function in the `AsyncLocalStorage` of `connect()`, because connections serve all callers. */
   readonly inContext: InContext
 }
@@ -33,6 +34,7 @@ export type ClientConfigOptions = Pick<
 > &
   Partial<ConnectionLimits> & { readonly servers?: readonly string[] } & {
     readonly token?: TokenSource | undefined
+    readonly userOf?: UserOf | undefined
   }
 
 type Timing = Pick<ConnectionLimits, 'connectTimeout' | 'helloTimeout' | 'idleTimeout' | 'backoff'>
@@ -72,15 +74,15 @@ function resolveTiming(options: ClientConfigOptions) {
 export function resolveClientConfig(options: ClientConfigOptions): ClientConfig {
   const { cluster, secret, tls, insecureTrustNetwork, token } = options
   checkCluster(cluster)
-  const periods = new LoginPeriods(token)
+  const timing = resolveTiming(options)
   return {
-    ...resolveTiming(options),
+    ...timing,
     id: `client-${randomId()}`,
     sessionSecret: crypto.getRandomValues(new Uint8Array(32)),
     cluster,
-    periods,
+    logins: new Logins(token, resolveUserOf(options.userOf), timing),
     inContext: captureContext(),
-    ...(token !== undefined && { token: periods.ask ?? checkToken(token) }),
+    ...(token !== undefined && { token: checkToken(token) }),
     ...(secret !== undefined && { secret }),
     ...(tls !== undefined && { tls }),
     ...(insecureTrustNetwork !== undefined && { insecureTrustNetwork }),

@@ -36,7 +36,7 @@ export interface RequestHandler {
   readonly dropped?: () => void
 }
 
-/** The request for a session stands for its first command. */
+/** The request for a session counts as a command. */
 export const isCommand = ({ applied, opened }: RequestHandler): boolean =>
   (applied ?? opened) !== undefined
 

@@ -16,6 +16,7 @@ import { backoff } from '../../net/backoff.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
 import type { ClientConfig } from './clientConfig.ts'
 import type { ConnectedServer, Endpoint } from './endpoint.ts'
+import type { Login } from './login.ts'
 
 /** Milliseconds between two attempts of a client that is in a hurry. */
 const MIN_PAUSE_MS = 250
@@ -31,6 +32,7 @@ interface DialObserver {
 export class Dialer {
   readonly #hurry$ = new Subject<void>()
   #running: Subscription | undefined
+  #first$: Observable<ConnectedServer> | undefined
   #attempt = 0
   #hasLeft = false
   #restarts = 0
@@ -42,9 +44,10 @@ export class Dialer {
     private readonly observer: DialObserver,
   ) {}
 
-  /** Dials at once, in place of any attempt that runs. */
-  start(): void {
+  /** Dials at once, in place of any attempt that runs. `first$` stands for the first attempt. */
+  start(first$?: Observable<ConnectedServer>): void {
     this.stop()
+    this.#first$ = first$
     this.#attempt = 0
     const delay = () => this.#pause()
     const error = (cause: unknown): void => this.observer.lost(asFailure(cause))
@@ -55,11 +58,11 @@ export class Dialer {
   }
 
   /** Dials with a new login: at once, unless the logins just before it were of no use. */
-  restart(): void {
+  restart(login?: Login): void {
     const { backoff: range, random, scheduler } = this.config
     const dial = (): void => {
       this.#nextRestartAt = scheduler.now() + backoff(++this.#restarts, range, random)
-      this.start()
+      this.start(login && this.endpoint.connect(login))
     }
     const pause = this.#restarts > 0 ? this.#nextRestartAt - scheduler.now() : 0
     this.stop()
@@ -91,9 +94,11 @@ export class Dialer {
     const begin = scheduler.now()
     const { connect, connectElsewhere } = this.endpoint
     const elsewhere$ = this.#hasLeft ? connectElsewhere?.() : undefined
+    const first$ = this.#first$
     this.#hasLeft = false
+    this.#first$ = undefined
     // If no server can serve, any of them can say why, and tell of the next leader.
-    return (elsewhere$?.pipe(catchError(() => connect())) ?? connect()).pipe(
+    return (first$ ?? elsewhere$?.pipe(catchError(() => connect())) ?? connect()).pipe(
       concatMap((server) => {
         const openedAt = scheduler.now()
         this.observer.connected(server, openedAt - begin)

@@ -8,6 +8,7 @@ import { encodeHello } from '../../net/hello.ts'
 import { clientClusterName } from '../protocol/codes.ts'
 import { READS_CODES } from '../protocol/refusals.ts'
 import type { ClientConfig } from './clientConfig.ts'
+import type { Login } from './login.ts'
 
 /** The address of a server, and how to connect to it. */
 export interface Endpoint {
@@ -18,8 +19,8 @@ export interface Endpoint {
    * kind is compared.
    */
   readonly kind: 'tcp' | 'ws' | 'wss'
-  /** Connects, and emits the connection after the handshake. Errors with `ConnectionFailure`. */
-  readonly connect: () => Observable<ConnectedServer>
+  /** Connects, by default with the present token, and emits the connection after the handshake. Errors with `ConnectionFailure`. */
+  readonly connect: (login?: Login) => Observable<ConnectedServer>
   /** The same, but a server that cannot serve makes a proxy try the next one. */
   readonly connectElsewhere?: () => Observable<ConnectedServer>
 }
@@ -27,8 +28,8 @@ export interface Endpoint {
 export interface ConnectedServer {
   readonly connection: Connection
   readonly id: string
-  /** The token that the client has shown. */
-  readonly token?: string | undefined
+  /** The login that the client has shown. Over TCP it has none that could change. */
+  readonly login?: Login
 }
 
 /**

@@ -97,7 +97,7 @@ class LiveSubscription implements ConnectionWaiter, Unsubscribable {
         this.#deadline = undefined
         this.#refusals.clear()
         server.write({ write: (writer) => writer.item(REQUEST.more, id, 0) }, id)
-        this.subscriber.next({ bytes: bytes.slice(), login: this.context.router.login.count })
+        this.subscriber.next({ bytes: bytes.slice(), login: this.context.router.loginChange.count })
       },
       mayRenew: () => ![...this.#refusals.values()].some(isTokenReplaced),
       failed: (error) => {

@@ -2,6 +2,7 @@ import type { Subscriber, Unsubscribable } from 'rxjs'
 import { CommandFailed, RaftError, type Outcome } from '../../../lib/protocol/errors.ts'
 import { SessionExpired } from '../../../lib/protocol/requests/sessions.ts'
 import type { Index, Term } from '../../../lib/protocol/types.ts'
+import type { ANY_LOGIN } from '../../../lib/support/callLogin.ts'
 import type { DeadlineObserver } from '../../../lib/support/deadlines.ts'
 import type { Consistency } from '../../../lib/types/node.ts'
 import { CONSISTENCY, REQUEST } from '../protocol/codes.ts'
@@ -9,7 +10,7 @@ import { InvalidRequest, ResultLost, ServerError } from '../protocol/errors.ts'
 import type { FrameWriter } from '../protocol/frameWriter.ts'
 import type { CallTimeout } from './callTimeouts.ts'
 import type { RequestHandler, SessionHeader } from './connectionTypes.ts'
-import type { LoginPeriod } from './loginPeriods.ts'
+import type { Login } from './login.ts'
 import type { ClientSession } from './session.ts'
 import { isTokenReplaced } from './tokenSource.ts'
 
@@ -44,8 +45,8 @@ export interface RequestOwner {
   timeoutError(request: PendingRequest, ms: number): RaftError
   /** The request has its final answer. */
   done(): void
-  /** The command with this ordinal is in the log, or may get there. */
-  mayBeApplied(ordinal: number): void
+  /** The command is in the log, or may get there. */
+  mayBeApplied(command: PendingRequest): void
   /** A server refused the request, and it has to be sent again. */
   refused(request: PendingRequest): void
 }
@@ -70,8 +71,6 @@ const NO_OBSERVERS: readonly never[] = []
 /** A command that is applied once, however often it is sent and however many observers it has. */
 export class PendingProposal<R> implements PendingRequest {
   session: ClientSession | undefined
-  /** When it was first submitted. A retry keeps that login. */
-  period: LoginPeriod | undefined
   ordinal = 0
   phase: RequestPhase = 'idle'
   refusal: RaftError | undefined
@@ -87,6 +86,8 @@ export class PendingProposal<R> implements PendingRequest {
   constructor(
     readonly bytes: Uint8Array,
     private readonly owner: RequestOwner,
+    /** By default the login at which it is first submitted. A retry keeps it. */
+    public login?: Login | typeof ANY_LOGIN,
   ) {}
 
   get hasObservers(): boolean {
@@ -177,7 +178,7 @@ export class PendingProposal<R> implements PendingRequest {
   lost(): void {
     this.phase = 'idle'
     this.#isInDoubt = true
-    this.owner.mayBeApplied(this.ordinal)
+    this.owner.mayBeApplied(this)
     this.#noteInterest()
   }
 
@@ -245,7 +246,7 @@ export class PendingProposal<R> implements PendingRequest {
     this.phase = 'idle'
     // A check that has failed has decided nothing, so `retry()` asks again.
     if (!isUndecided(end)) this.#end = end
-    if (!(end instanceof InvalidRequest)) this.owner.mayBeApplied(this.ordinal)
+    if (!(end instanceof InvalidRequest)) this.owner.mayBeApplied(this)
     if (this.#floor !== undefined && isFromLog(end)) this.session?.onFloorApplied(this.#sequence)
     this.#release(end instanceof RaftError && end.outcome === 'unknown')
     const all = this.#observers
@@ -336,6 +337,8 @@ export class PendingQuery<A> implements PendingRequest {
     private readonly consistency: Consistency,
     private readonly subscriber: Subscriber<A>,
     private readonly owner: RequestOwner,
+    /** It is a step of a command, which a new token could leave behind. */
+    private readonly keepsLogin = false,
   ) {}
 
   get hasObservers(): boolean {
@@ -367,7 +370,7 @@ export class PendingQuery<A> implements PendingRequest {
   }
 
   mayRenew(): boolean {
-    return !isTokenReplaced(this.refusal)
+    return !this.keepsLogin && !isTokenReplaced(this.refusal)
   }
 
   answered(answer: unknown): void {
@@ -392,8 +395,10 @@ export class PendingQuery<A> implements PendingRequest {
 
 /** A server that refuses one attempt says nothing about an earlier one. */
 function inDoubt(error: RaftError): RaftError {
-  if (error instanceof InvalidRequest)
-    return new InvalidRequest(error.reason, 'unknown', error.hasCheckFailed)
+  if (error instanceof InvalidRequest) {
+    const { reason, hasCheckFailed, message } = error
+    return Object.assign(new InvalidRequest(reason, 'unknown', hasCheckFailed), { message })
+  }
   if (isFromLog(error)) return error
   const kind = error instanceof ServerError ? error.kind : error.code
   return new ServerError(kind, error.message, 'unknown', false)

@@ -1,4 +1,12 @@
-import { distinctUntilChanged, ReplaySubject, Subscription } from 'rxjs'
+import {
+  catchError,
+  distinctUntilChanged,
+  map,
+  of,
+  ReplaySubject,
+  Subscription,
+  type Observable,
+} from 'rxjs'
 import type { RaftError } from '../../../lib/protocol/errors.ts'
 import type { ConnectionFailure } from '../../net/failure.ts'
 import { reasonOfRefusal } from '../protocol/refusals.ts'
@@ -8,11 +16,13 @@ import type { ConnectionStatus } from './connectionStatus.ts'
 import { describeServers, takesNoCommands } from './describeServers.ts'
 import { DialChoice } from './dialChoice.ts'
 import type { Endpoint } from './endpoint.ts'
+import type { Login } from './login.ts'
 import { pageEvents } from './pageEvents.ts'
 import { Redial } from './redial.ts'
 import { latestLeader, RouteChoice } from './routeChoice.ts'
 import type { Codecs, RequestHandler } from './connectionTypes.ts'
 import { ServerConnection, type ConnectionOwner } from './serverConnection.ts'
+import { Spare } from './spare.ts'
 
 export interface ServerPoolOptions {
   readonly servers: readonly Endpoint[]
@@ -130,9 +140,29 @@ export class ServerPool implements ConnectionOwner {
     return this.servers.flatMap((server) => server.recallAll())
   }
 
-  /** Replaces all connections, so that they have the present login. */
-  restart(): void {
-    this.lost([...this.#dials.dialled].flatMap((server) => server.restart()))
+  /** Emits a further connection to the server in use, or `undefined` if it gets none. */
+  dialSpare(login: Login): Observable<Spare | undefined> {
+    const server = this.serverToWatch
+    if (server === undefined) return of(undefined)
+    const { scheduler } = this.config
+    const begin = scheduler.now()
+    return server.endpoint.connect(login).pipe(
+      map((connected) => {
+        this.delayed(server, scheduler.now() - begin)
+        return new Spare(server.endpoint, connected)
+      }),
+      catchError(() => of(undefined)),
+    )
+  }
+
+  /** Replaces all connections, so that they have the present login. `between` runs while none is open. */
+  restart({ spare, login }: { spare?: Spare; login?: Login }, between: () => void): void {
+    const { dialled } = this.#dials
+    this.lost([...dialled].flatMap((server) => server.restart(login)))
+    between()
+    const server = [...dialled].find(({ endpoint }) => endpoint === spare?.endpoint)
+    if (server !== undefined && spare!.isOpen && !this.isClosed) server.start(spare)
+    else spare?.close()
   }
 
   announce(announcement: Announcement): void {
@@ -175,8 +205,8 @@ export class ServerPool implements ConnectionOwner {
     if (now - this.#refusedAt >= GRACE_MS) this.owner.refuseAll(refusal)
   }
 
-  failed(handler: RequestHandler, error: RaftError, token: string | undefined): void {
-    this.owner.failed(handler, error, token)
+  failed(handler: RequestHandler, error: RaftError, login: Login | undefined): void {
+    this.owner.failed(handler, error, login)
   }
 
   review(): void {

@@ -15,7 +15,8 @@ export type TokenSource =
 
 const EXPECTED = "one word of ASCII, such as a JWT without 'Bearer '"
 
-const isToken = (token: unknown): boolean => typeof token === 'string' && /^[!-~]+$/.test(token)
+export const isToken = (token: unknown): boolean =>
+  typeof token === 'string' && /^[!-~]+$/.test(token)
 
 /** Throws `ConfigError` for a malformed token. The error does not show it, because errors end in logs. */
 export function checkToken(token: TokenSource): TokenSource {
@@ -63,7 +64,7 @@ export const tokenReplaced = (): RaftError =>
 export const loginChanged = (outcome: Outcome): RaftError =>
   new ServerError(
     'login-changed',
-    'the command was made before reconnect(), and its login has no connection',
+    'the login has changed since the command was made, and `userOf` does not show the same user',
     outcome,
     false,
   )

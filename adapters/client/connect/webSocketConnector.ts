@@ -14,7 +14,7 @@ import {
   type ParseEndpoint,
   type ConnectedServer,
 } from './endpoint.ts'
-import { askToken } from './tokenSource.ts'
+import type { Login } from './login.ts'
 import { webSocketUrl } from './webSocketUrl.ts'
 import { NEEDS_LEADER, READS_CODES, readWelcome } from '../protocol/refusals.ts'
 import { tokenProtocol } from '../protocol/token.ts'
@@ -53,8 +53,8 @@ export function webSocketConnector(
     if (url === undefined) return undefined
     checkCredentials(config)
     const dial = dialer(url)
-    const connectWith = (token: string | undefined, wishes: readonly string[]) => {
-      const shown = token === undefined ? [] : [tokenProtocol(token)]
+    const connectWith = (login: Login, wishes: readonly string[]) => {
+      const shown = login.token === undefined ? [] : [tokenProtocol(login.token)]
       return openWebSocket(
         () => dial([SUBPROTOCOL, ...shown, READS_CODES, ...wishes]),
         config,
@@ -64,16 +64,16 @@ export function webSocketConnector(
             clientHandshake(connection, config, auth),
           ),
         ),
-        map((server) => ({ ...server, token })),
+        map((server) => ({ ...server, login })),
       )
     }
-    const connect = (...wishes: string[]) =>
-      askToken(config.token, config).pipe(concatMap((token) => connectWith(token, wishes)))
+    const connect = (login?: Login, ...wishes: string[]) =>
+      (login ? of(login) : config.logins.ask()).pipe(concatMap((it) => connectWith(it, wishes)))
     return {
       name: url.href,
       kind: url.protocol === 'wss:' ? 'wss' : 'ws',
       connect,
-      connectElsewhere: () => connect(NEEDS_LEADER),
+      connectElsewhere: () => connect(undefined, NEEDS_LEADER),
     }
   }
 }

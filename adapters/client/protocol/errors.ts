@@ -51,8 +51,9 @@ export class InvalidRequest extends RaftError {
     override readonly outcome: Outcome = 'none',
     /** The server's check has thrown or timed out, so a later attempt may be allowed. */
     readonly hasCheckFailed = false,
+    advice?: string,
   ) {
-    super(`the server does not accept the request: ${reason}`)
+    super(`the server does not accept the request: ${reason}${advice ? `. ${advice}` : ''}`)
   }
 }
 

@@ -14,7 +14,7 @@ import {
   type SchedulerLike,
 } from 'rxjs'
 import { isRaftError } from 'rxraft'
-import { Boundary, boundaryOf, IS_DEFAULT_TIMEOUT, linkDelays } from 'rxraft/internal'
+import { Boundary, boundaryOf, IS_DEFAULT_TIMEOUT, linkDelays, LOGIN } from 'rxraft/internal'
 import { randomName, runtime } from '../ambient.ts'
 import { ifCoordinating } from '../checkMachine.ts'
 import { PART, type Topic } from '../protocol.ts'
@@ -55,6 +55,7 @@ interface Given {
 export function clientTarget(client: CoordinationClient, given: Given): Target {
   const scheduler = given.scheduler ?? monotonicScheduler
   const boundary = boundaryOf(client) ?? new Boundary({ scheduler })
+  const hasLogins = LOGIN in boundary
   const needsProof = given.crashTimeout === undefined
   const delay = given.timeout === undefined ? linkDelays.get(boundary) : undefined
   const within = (timeout: number) =>
@@ -75,13 +76,15 @@ export function clientTarget(client: CoordinationClient, given: Given): Target {
     rules: 0,
     delay: delay ?? (() => 0),
     monotonicNow: () => scheduler.now(),
-    propose: (command, timeout) =>
-      ifCoordinating(client, within(timeout), () =>
-        boundary.inner(client, 'propose')([PART, command], within(timeout)),
+    propose(command, timeout, login) {
+      const options = { ...within(timeout), ...(login && hasLogins && { [LOGIN]: login }) }
+      return ifCoordinating(client, options, () =>
+        boundary.inner(client, 'propose')([PART, command], options),
       ).pipe(
         map(({ result }) => result),
         explainRefusals,
-      ),
+      )
+    },
     query: (query, timeout) =>
       ifCoordinating(client, within(timeout), () =>
         boundary.inner(client, 'query')([PART, query], within(timeout)),

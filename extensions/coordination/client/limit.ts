@@ -1,5 +1,6 @@
 import { defer, of, tap } from 'rxjs'
 import { isRaftError } from 'rxraft'
+import type { CallLogin } from 'rxraft/internal'
 import * as check from '../checks.ts'
 import type { LimitResult, Rate } from '../protocol.ts'
 import { toPromise, type AbortOptions } from './calls.ts'
@@ -34,14 +35,17 @@ export async function limit(
   // Earlier rules do not tell an allowed call, and no window lasts longer than `per`.
   const { resetAfter = allowed && left < max ? Math.ceil(per) : retryAfter } = result
   let isOwed = allowed && cost > 0
-  const send = () => {
+  const send = (login: CallLogin | undefined) => {
     if (!isOwed || window === undefined) return of(false)
     isOwed = false
     const error = (error: unknown) => (isOwed = isRaftError(error) && error.outcome === 'none')
-    return link.send({ type: 'refund', name, per, cost, window }).pipe(tap({ error }))
+    return link.send({ type: 'refund', name, per, cost, window }, login).pipe(tap({ error }))
   }
-  const refund: LimitReceipt['refund'] = (options) =>
-    toPromise(isOwed ? link.afterUpgrade(defer(send), 'refunds') : of(false), options)
+  const refund: LimitReceipt['refund'] = (options) => {
+    const login = link.login()
+    const send$ = defer(() => send(login))
+    return toPromise(isOwed ? link.afterUpgrade(send$, 'refunds') : of(false), options)
+  }
   const own = link.boundary.guard(ownerOf('receipt', checkNames), RECEIPT_ROWS, { refund })
   const plain = { allowed, left, retryAfter, resetAfter }
   return Object.defineProperty(plain, 'refund', { value: own.refund }) as LimitReceipt

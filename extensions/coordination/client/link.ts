@@ -30,7 +30,7 @@ import {
   type SchedulerLike,
 } from 'rxjs'
 import { isRaftError, type StopTask } from 'rxraft'
-import type { Boundary } from 'rxraft/internal'
+import { ANY_LOGIN, presentLogin, type Boundary, type CallLogin } from 'rxraft/internal'
 import { afterPromises, isVirtual, wallClock } from '../ambient.ts'
 import { checkCommand, checkQuery } from '../checks.ts'
 import { Observers } from '../observers.ts'
@@ -161,15 +161,21 @@ export class Link {
     })
   }
 
+  /** The login of a client. A call that sends its command later must ask for it when it is made. */
+  login(holder?: Subscription): CallLogin | undefined {
+    return presentLogin(this.boundary, holder)
+  }
+
   /** Applies a command once. */
   send<T extends CommandType>(
     command: Command<T> & { type: T },
+    login = this.login(),
     ms = this.timeout,
   ): Observable<ResultOf<T>> {
     return defer(() => {
       checkCommand(command)
       if (this.presence.isNew) this.presence.open()
-      if (this.#probed$ === undefined) return this.#propose(command, ms)
+      if (this.#probed$ === undefined) return this.#propose(command, ms, login)
       const deadline = this.scheduler.now() + ms
       return this.#probed$.pipe(
         ms === Infinity ? identity : takeUntil(this.#failIfPending(ms)),
@@ -179,15 +185,16 @@ export class Link {
           return this.#propose(
             command,
             Math.max(ms / 2, Math.ceil(deadline - this.scheduler.now())),
+            login,
           )
         }),
       )
     }) as Observable<ResultOf<T>>
   }
 
-  #propose(command: Command, ms: number): Observable<unknown> {
+  #propose(command: Command, ms: number, login: CallLogin | undefined): Observable<unknown> {
     const sentAt = this.scheduler.now()
-    return this.target.propose(command, ms).pipe(
+    return this.target.propose(command, ms, login).pipe(
       map((result) => {
         this.roundTrips.add(this.scheduler.now() - sentAt)
         return this.#noteRules(result).value
@@ -232,17 +239,18 @@ export class Link {
     command: Command<'retryAll' | 'removeAll' | 'deleteQueue' | 'deleteLimit'>,
   ): Observable<number> {
     type Next = Portion & { upTo?: number }
-    const send = (rest?: object): Observable<Next> => this.send({ ...command, ...rest })
+    const login = this.login()
+    const send = (rest?: object): Observable<Next> => this.send({ ...command, ...rest }, login)
     return this.afterUpgrade(send(), 'bulkChanges').pipe(
       expand(({ hasMore, upTo }) => (hasMore ? send({ upTo }) : EMPTY)),
       reduce((sum, { count }) => sum + count, 0),
     )
   }
 
-  /** Sends a command until it has a result. For commands that do no harm if they are applied twice. */
+  /** Sends a command until it has a result. For commands that do no harm if they are applied twice, or with another login. */
   deliver<T extends CommandType>(command: Command<T> & { type: T }): Observable<ResultOf<T>> {
     const isBulk = command.type === 'work' || command.type === 'fire' || command.type === 'schedule'
-    return this.send<T>(command, Infinity).pipe(
+    return this.send<T>(command, ANY_LOGIN, Infinity).pipe(
       isBulk ? this.#window : identity,
       this.retryTransient(),
     )
@@ -360,7 +368,7 @@ export class Link {
   }
 
   #probe(probe = PROBE): Observable<Result> {
-    return defer(() => this.target.propose(probe, Infinity)).pipe(
+    return defer(() => this.target.propose(probe, Infinity, ANY_LOGIN)).pipe(
       retry({
         delay: (error: Error) => {
           this.#pending = isPending(error) ? error : undefined

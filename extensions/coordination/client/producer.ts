@@ -1,5 +1,6 @@
-import { filter, of, Subject, take, type Subscription } from 'rxjs'
+import { filter, of, Subject, Subscription, take } from 'rxjs'
 import { isRaftError, Timeout } from 'rxraft'
+import type { CallLogin } from 'rxraft/internal'
 import { hasOnceOptions, type NewJob } from '../protocol.ts'
 import { SINCE } from '../rules.ts'
 import type { Link } from './link.ts'
@@ -21,6 +22,9 @@ interface Batch {
   readonly calls: Call[]
   /** The cluster may still have rules that would ignore an option of these jobs. */
   readonly awaitsRules: boolean
+  readonly login: CallLogin | undefined
+  /** Ends with the batch. */
+  readonly life: Subscription
   bytes: number
 }
 
@@ -49,6 +53,7 @@ export class Producer {
     const awaitsRules = this.link.rules < SINCE.onceUntil && jobs.some(hasOnceOptions)
     const fits =
       open?.awaitsRules === awaitsRules &&
+      open.login === this.link.login() &&
       open.bytes + bytes <= BATCH_BYTES &&
       open.jobs.length + jobs.length <= BATCH_JOBS
     const batch = fits ? open : this.#openBatch(name, awaitsRules)
@@ -60,7 +65,9 @@ export class Producer {
   }
 
   #openBatch(name: string, awaitsRules: boolean): Batch {
-    const batch = { name, jobs: [], calls: [], awaitsRules, bytes: 0 }
+    const life = new Subscription()
+    const login = this.link.login(life)
+    const batch = { name, jobs: [], calls: [], awaitsRules, login, life, bytes: 0 }
     this.#open.set(name, batch)
     this.#unfinished.add(batch)
     if (!this.#isStopping) this.#stopTask ??= this.link.onStop(() => this.#onStop(), 'adding jobs')
@@ -80,6 +87,7 @@ export class Producer {
 
   #finish(batch: Batch): void {
     this.#unfinished.delete(batch)
+    batch.life.unsubscribe()
     this.#finished$.next()
     if (this.#unfinished.size > 0) return
     this.#stopTask?.unsubscribe()
@@ -129,7 +137,7 @@ export class Producer {
     // Of several jobs, a worker with such a lead would take more than its share.
     const offer = jobs.length === 1 && !jobs[0]!.delay ? this.link.offerJob(name) : undefined
     const fields = { at: this.link.wallClock(), ...marks, ...(offer && { taker: offer.token }) }
-    this.link.send({ type: 'add', name, jobs, ...fields }).subscribe({
+    this.link.send({ type: 'add', name, jobs, ...fields }, batch.login).subscribe({
       next: (ids) => {
         if (offer) offer.jobId = ids[0]
         let at = 0

@@ -1,5 +1,6 @@
 import { concatMap, distinctUntilChanged, from, map, of, type Observable } from 'rxjs'
 import { Timeout } from 'rxraft'
+import type { CallLogin } from 'rxraft/internal'
 import * as check from '../checks.ts'
 import type { Versioned } from '../protocol.ts'
 import { toPromise, type AbortOptions } from './calls.ts'
@@ -42,7 +43,11 @@ export function createShared<T>(
     map((present) => ({ ...present, isRead: true })),
   )
 
-  const compareAndSet: Shared<T>['update'] = async (change, options) => {
+  const compareAndSet = async (
+    change: (value: T) => T | PromiseLike<T>,
+    options: AbortOptions | undefined,
+    login: CallLogin | undefined,
+  ): Promise<T> => {
     check.callable(change, 'change')
     const deadline = link.scheduler.now() + link.timeout
     let present = await toPromise(present$, options)
@@ -50,7 +55,7 @@ export function createShared<T>(
     const changeAndSend = async () => {
       const next = await change(decode(present))
       const version = present.value === undefined ? 0 : present.version
-      const set$ = link.send({ type: 'set', name, value: encodeValue(next), version })
+      const set$ = link.send({ type: 'set', name, value: encodeValue(next), version }, login)
       return { next, sent: toPromise(set$, options) }
     }
     const title = `an update of the shared value ${JSON.stringify(name)}`
@@ -84,10 +89,11 @@ export function createShared<T>(
       ),
     update(change, options) {
       const nested = warnIfNested(link, resource)
+      const login = link.login()
       const start = (): Promise<T> => {
         nested.unsubscribe()
         let isRunning = true
-        const run = () => compareAndSet(change, options).finally(() => (isRunning = false))
+        const run = () => compareAndSet(change, options, login).finally(() => (isRunning = false))
         return runHolding(resource, () => isRunning, run)
       }
       const update = updates.get(name)?.then(start, start) ?? start()

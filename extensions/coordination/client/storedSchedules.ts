@@ -1,5 +1,6 @@
 import { concatMap, defer, finalize, throwError, timeout, type Observable } from 'rxjs'
 import { Timeout } from 'rxraft'
+import type { CallLogin } from 'rxraft/internal'
 import * as check from '../checks.ts'
 import {
   checkAccepted,
@@ -73,9 +74,10 @@ export function createStoredSchedules<T>({ link, name }: QueueContext): StoredSc
       const command = newSchedule(name, schedule, when, value, options)
       const { next } = timetableOf(command.timing)
       // A server says when "at once" is, because this clock may be some seconds off.
-      const send = (after: number) =>
+      const send = (after: number, login: CallLogin | undefined) =>
         link.send(
           beginsAtOnce(when) ? command : { ...command, after, next: next(after) ?? NO_NEXT },
+          login,
         )
       checkAccepted(name, await toPromise(whenReady(link, send, ruleFor(command.timing)), options))
     },
@@ -94,28 +96,31 @@ export function createStoredSchedules<T>({ link, name }: QueueContext): StoredSc
     },
     async runSchedule(schedule, options) {
       check.name(schedule, 'name')
-      const send = (at: number) => link.send({ type: 'runSchedule', name, schedule, at })
-      return toPromise(whenReady(link, send), options)
+      const call$ = whenReady(link, (at, login) =>
+        link.send({ type: 'runSchedule', name, schedule, at }, login),
+      )
+      return toPromise(call$, options)
     },
     async deleteSchedule(schedule, options = {}) {
       const { removeJobs = false } = options
       check.name(schedule, 'name')
-      const send = () => link.send({ type: 'deleteSchedule', name, schedule, removeJobs })
-      return toPromise(whenReady(link, send), options)
+      const call$ = whenReady(link, (_, login) =>
+        link.send({ type: 'deleteSchedule', name, schedule, removeJobs }, login),
+      )
+      return toPromise(call$, options)
     },
   }
 }
 
+type Send<R> = (now: number, login: CallLogin | undefined) => Observable<R>
+
 /** Waits for the rules, and for the time of the servers. All changes wait alike, so they keep their order. */
-function whenReady<R>(
-  link: Link,
-  send: (now: number) => Observable<R>,
-  rule: Rule = 'storedSchedules',
-): Observable<R> {
+function whenReady<R>(link: Link, send: Send<R>, rule: Rule = 'storedSchedules'): Observable<R> {
   const { clock, scheduler, timeout: first } = link
+  const login = link.login()
   const call$ = clock.checked().pipe(
     timeout({ first, scheduler, with: () => throwError(() => new Timeout(first, 'none')) }),
-    concatMap(() => send(Math.floor(clock.now()))),
+    concatMap(() => send(Math.floor(clock.now()), login)),
   )
   if (rule === 'storedSchedules') return link.withRules(call$, awaitedRules.get(link) ?? rule)
   return defer(() => {

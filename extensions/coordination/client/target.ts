@@ -1,6 +1,6 @@
 import type { Observable, SchedulerLike, Subscription } from 'rxjs'
 import type { NodeTools, StopTask } from 'rxraft'
-import type { Boundary } from 'rxraft/internal'
+import type { Boundary, CallLogin } from 'rxraft/internal'
 import type { Command, Query, Topic } from '../protocol.ts'
 import type { Presence } from './presence.ts'
 
@@ -21,7 +21,8 @@ export interface Target {
   /** All milliseconds so far that `timeout` does not count, because a slow link was making progress. */
   delay(): number
   monotonicNow(): number
-  propose(command: Command, ms: number): Observable<unknown>
+  /** `login` concerns only a client. */
+  propose(command: Command, ms: number, login?: CallLogin): Observable<unknown>
   query(query: Query, ms: number): Observable<unknown>
   changes(topic: Topic): Observable<unknown>
   /** Emits the time that most servers show, or nothing. */

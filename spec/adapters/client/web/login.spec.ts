@@ -29,6 +29,8 @@ function record(source$: Observable<unknown>): unknown[] {
   return seen
 }
 
+const userOf = (token: string) => token.split('.')[0]
+
 /** A token is a user and a number, such as `ann.1`. */
 async function open(
   path: Path = PATHS['round robin'],
@@ -63,7 +65,7 @@ async function open(
     seed,
     { machine, log: false },
   )
-  const page = site.client({ token: () => login.token, ...options })
+  const page = site.client({ token: () => login.token, userOf, ...options })
   const add = (n: number) =>
     page
       .apply({ type: 'add', n })
@@ -225,9 +227,9 @@ describe('a refusal stands', () => {
   })
 
   it.each([
-    ['reconnect', 'rejected', ['bob0']],
-    ['close', 'closed', []],
-  ] as const)('at %s() while the function is asked', async (method, second, shown) => {
+    ['reconnect', ['bob0']],
+    ['close', []],
+  ] as const)('at %s() while the function is asked', async (method, shown) => {
     const token = vi
       .fn(() => Promise.resolve('bob.1'))
       .mockResolvedValueOnce('ann.1')
@@ -238,7 +240,7 @@ describe('a refusal stands', () => {
     const seen = record(page.liveQuery(MINE))
     await site.pass(500)
     page[method]()
-    expect(await all(...calls)).toEqual(['rejected', second])
+    expect(await all(...calls)).toEqual(['rejected', 'rejected'])
     await site.pass(500)
     expect([seen, await log()]).toEqual([shown, []])
   })
