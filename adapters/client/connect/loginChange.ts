@@ -105,10 +105,11 @@ export class LoginChange {
     if (phase.name === 'steady') this.#ask()
     if (!belongsToUser(held.handler) || held.login.user !== undefined) return
     // No token can mend this one. It waits a moment only so that it gets no advice if the token stays the same.
-    this.#after(0, () => {
+    const fail = (): void => {
       this.#held.failWithoutProof(({ user }) => user === undefined)
       this.owner.drained()
-    })
+    }
+    queueMicrotask(() => this.#after(0, fail))
   }
 
   refusalOf(handler: RequestHandler): RaftError | undefined {

@@ -12,6 +12,8 @@ export class Session {
     cluster: 'cinema',
     machine: typesOf<typeof machine, 'user'>(),
     token: () => this.fetchToken(),
+    // These tokens are no JWTs. Their first part names the user.
+    userOf: (token) => token.split('.')[0],
   })
 
   async logIn(user: string): Promise<void> {

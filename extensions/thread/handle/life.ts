@@ -8,6 +8,7 @@ import { Stopped } from '../../../lib/protocol/errors.ts'
 import { monotonicScheduler as scheduler } from '../../../lib/support/monotonic.ts'
 import { reportUnhandledError } from '../../../lib/support/report.ts'
 import type { Call, Caller } from '../link/caller.ts'
+import { withOriginal, type SentCommand } from '../link/commands.ts'
 import type { Thrown } from '../link/errors.ts'
 import type { Facts } from '../link/shapes.ts'
 
@@ -31,6 +32,8 @@ export class Life {
     readonly caller: Caller,
     facts: Facts,
     codec: Codec<unknown>,
+    /** Only that codec knows how to copy a command. */
+    private readonly hasOwnCodec: boolean,
   ) {
     this.#commands = forNewCommands(codec)
     const recode = (command: unknown) => codec.decode(new Uint8Array(codec.encode(command)))
@@ -70,9 +73,11 @@ export class Life {
   }
 
   /** Each command passes here on its way to the node. Throws the error of the codec. */
-  encode(command: unknown, bytes = this.#commands.encode(command)): Uint8Array {
+  encode(command: unknown, encoded?: Uint8Array): SentCommand {
+    const bytes = encoded ?? this.#commands.encode(command)
+    const sent = encoded || this.hasOwnCodec ? bytes : withOriginal(bytes, command)
     if (this.#proposing$.observed) this.#proposing$.next(command)
-    return bytes
+    return sent
   }
 
   /** A stream that ends with the node. */

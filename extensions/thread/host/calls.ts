@@ -1,9 +1,9 @@
 import { map, Observable } from 'rxjs'
 import type { LeaveOptions, ReplicaNode } from 'rxraft/replica'
-import type { Codec } from '../../../lib/codec.ts'
 import { ENCODED } from '../../../lib/support/relayed.ts'
 import type { ApplyOptions, ProposeOptions } from '../../../lib/types/node.ts'
 import { ON_PAUSE } from '../../replica/leaveInSteps.ts'
+import { bytesOf, type SentCommand } from '../link/commands.ts'
 import type { Recode } from '../link/shapes.ts'
 
 export type AnyReplica = ReplicaNode<unknown, unknown, unknown, unknown>
@@ -22,16 +22,16 @@ export const abortable = (
   })
 
 /** The calls that take a command, a signal or a callback. */
-export function callsOf(node: AnyReplica, codec: Pick<Codec<unknown>, 'decode'>, recode: Recode) {
+export function callsOf(node: AnyReplica, decode: (sent: SentCommand) => unknown, recode: Recode) {
   const proposals = new Map<number, Observable<object>>()
   return {
-    apply: (bytes: Uint8Array, timeout?: number) =>
-      node.apply(codec.decode(bytes), { timeout, [ENCODED]: bytes } as ApplyOptions),
+    apply: (sent: SentCommand, timeout?: number) =>
+      node.apply(decode(sent), { timeout, [ENCODED]: bytesOf(sent) } as ApplyOptions),
 
     /** Emits the index and the term of each `onQueued`, and then the result alone. */
-    watchApply: (bytes: Uint8Array, timeout?: number) =>
+    watchApply: (sent: SentCommand, timeout?: number) =>
       abortable(async (signal, report) => [
-        await node.apply(codec.decode(bytes), {
+        await node.apply(decode(sent), {
           ...(timeout !== undefined && { timeout }),
           signal,
           onQueued: (index, term) => report([index, term]),
@@ -39,8 +39,8 @@ export function callsOf(node: AnyReplica, codec: Pick<Codec<unknown>, 'decode'>,
       ]),
 
     /** All subscriptions of one proposal share its Observable, so that the command is applied once. */
-    propose(key: number, bytes: Uint8Array, options: ProposeOptions) {
-      if (!proposals.has(key)) proposals.set(key, node.propose(codec.decode(bytes), options))
+    propose(key: number, sent: SentCommand, options: ProposeOptions) {
+      if (!proposals.has(key)) proposals.set(key, node.propose(decode(sent), options))
       return proposals.get(key)!.pipe(map(recode))
     },
     forget: (key: number) => proposals.delete(key),

@@ -12,6 +12,7 @@ import { clockReaches } from '../../../operators/proposeWhenDue.ts'
 import { logApplied } from '../../../operators/whileLeader.ts'
 import type { ReplicaEvent } from '../../replica/rules/state.ts'
 import type { Callee } from '../link/callee.ts'
+import { commandOf, type SentCommand } from '../link/commands.ts'
 import { recoder, type Facts, type Setup } from '../link/shapes.ts'
 import { callsOf, type AnyReplica } from './calls.ts'
 import { lifeOf, pulses } from './life.ts'
@@ -48,7 +49,8 @@ export function serve(replica: AnyReplica, callee: Callee, host: Host): void {
   const { options } = host
   const { codec, tools } = node
   const decode = (bytes: Uint8Array) => decodeRequest(codec, bytes, 'command', NO_METER, 0)
-  const commands = { decode: (bytes: Uint8Array) => withinHeap(decode, bytes) }
+  const measured = (bytes: Uint8Array) => withinHeap(decode, bytes)
+  const commands = (sent: SentCommand) => commandOf(sent, measured, callee.errors)
   const turns = new Turns(callee)
   const recode = recoder(callee.errors, options.codec && codec, true)
   const facts: Facts = {

@@ -20,6 +20,8 @@ import type { ConsumeOptions, FollowOptions } from '../../../lib/types/streams.t
 import { asReader, asRemote } from '../../../node/streams/feed.ts'
 import type { Callee } from '../link/callee.ts'
 import { briefOf, type Recode } from '../link/shapes.ts'
+import { Encoded } from '../link/values/crossing.ts'
+import { RULES } from '../link/values/parts.ts'
 import { abortable, type AnyReplica } from './calls.ts'
 import type { Turns } from './turns.ts'
 
@@ -41,6 +43,7 @@ export function streamsOf(node: AnyReplica, callee: Callee, turns: Turns, recode
         const isReceived = (): boolean => callee.received >= sent
         const room$ = merge(poll$.pipe(filter(isReceived)), node.tools.ending$)
         return node.liveQuery(query, (isForClient ? FOR_CLIENT : undefined) as never).pipe(
+          map((result) => new Encoded(result, RULES.ofQuery)),
           audit(() => (isReceived() ? of(true) : room$)),
           tap(() => (sent = callee.sent + 1)),
         )

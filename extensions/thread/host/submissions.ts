@@ -1,9 +1,9 @@
 import { Observable, type Subscriber } from 'rxjs'
-import type { Codec } from '../../../lib/codec.ts'
 import { isRaftError, Overloaded, type Outcome } from '../../../lib/protocol/errors.ts'
 import { ATTEMPT, type Attempt } from '../../../lib/support/attempt.ts'
 import { RELAYED } from '../../../lib/support/relayed.ts'
 import type { SubmitObserver, SubmitOptions } from '../../../lib/types/node.ts'
+import { bytesOf, type SentCommand } from '../link/commands.ts'
 import type { Errors } from '../link/errors.ts'
 import type { Report } from '../link/shapes.ts'
 import type { AnyReplica } from './calls.ts'
@@ -24,7 +24,7 @@ class Submission implements SubmitObserver<unknown> {
   refusal: { error?: Error } | undefined
 
   constructor(
-    readonly bytes: Uint8Array,
+    readonly sent: SentCommand,
     readonly options: Submitted,
     readonly subscriber: Subscriber<Report>,
     private readonly errors: Errors,
@@ -74,7 +74,7 @@ export class Submissions {
 
   constructor(
     private readonly node: AnyReplica,
-    private readonly codec: Pick<Codec<unknown>, 'decode'>,
+    private readonly decode: (sent: SentCommand) => unknown,
     private readonly errors: Errors,
   ) {
     const release = (): void => {
@@ -86,9 +86,9 @@ export class Submissions {
     node.drain$.subscribe({ next: release, error: release, complete: release })
   }
 
-  submit(bytes: Uint8Array, options: Submitted): Observable<Report> {
+  submit(sent: SentCommand, options: Submitted): Observable<Report> {
     return new Observable((subscriber) => {
-      const submission = new Submission(bytes, options, subscriber, this.errors)
+      const submission = new Submission(sent, options, subscriber, this.errors)
       this.#open.set(options.key, submission)
       subscriber.add(() => this.#open.delete(options.key))
       if (options.ordered === true && options.request !== undefined)
@@ -130,11 +130,11 @@ export class Submissions {
 
   /** Returns the error that the node gives at once. */
   #callNode(submission: Submission): Error | undefined {
-    const { bytes: encoded, options } = submission
+    const { sent, options } = submission
     const refusal: Submission['refusal'] = (submission.refusal = {})
     try {
-      const own = { ...options, encoded, [RELAYED]: options.isRelayed }
-      this.node.submit(this.codec.decode(encoded), submission, own)
+      const own = { ...options, encoded: bytesOf(sent), [RELAYED]: options.isRelayed }
+      this.node.submit(this.decode(sent), submission, own)
     } catch (error) {
       refusal.error = error as Error
     }

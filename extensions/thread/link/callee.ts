@@ -1,12 +1,11 @@
 import { isObservable, Subscription, type Observable } from 'rxjs'
 import { ResultLost } from '../../../adapters/client/protocol/errors.ts'
 import { messageOf } from '../../../lib/protocol/errors.ts'
-import { withItems } from '../../../lib/results/iterators.ts'
 import { callSafely } from '../../../lib/support/report.ts'
 import type { Call } from './caller.ts'
 import { Errors } from './errors.ts'
 import { ITEM, Outbox, readItems, type ItemCode } from './items.ts'
-import { sendable } from './sendable.ts'
+import { RULES, type Rules } from './values/parts.ts'
 import { weightOf, type CalleeWire } from './wire.ts'
 
 /** With so many bytes that the application has not received, the node waits for it. */
@@ -35,7 +34,7 @@ export class Callee {
     const hasRoom = (): boolean => this.#posted - this.received <= MAX_UNRECEIVED
     this.#outbox = new Outbox(wire, post, () => hasRoom() || this.waitUntil(hasRoom))
     this.#replies = new Outbox(wire, (frame) => wire.reply(frame))
-    wire.listen((frame) => readItems(frame, this.#onItem))
+    wire.listen((frame) => readItems(frame, this.errors, this.#onItem))
   }
 
   /** About the bytes of all items so far. */
@@ -107,7 +106,7 @@ export class Callee {
   /** Returns false if an error has crossed in place of the value. */
   #send(outbox: Outbox, code: ItemCode, id: number, value: unknown, path: string): boolean {
     try {
-      add(outbox, code, id, value, path)
+      outbox.addValue(code, id, value, rulesOf(path))
       return true
     } catch (error) {
       this.#fail(outbox, id, QUERIES.has(path) ? error : new ResultLost(0, messageOf(error)))
@@ -116,20 +115,11 @@ export class Callee {
   }
 
   #fail(outbox: Outbox, id: number, error: unknown): void {
-    outbox.add(ITEM.error, id, this.errors.pack(error), 'error')
+    outbox.addValue(ITEM.error, id, this.errors.pack(error), RULES.ofStream)
   }
 }
 
-/** Looks into a value only after the codec has refused it. */
-function add(outbox: Outbox, code: ItemCode, id: number, value: unknown, path: string): void {
-  try {
-    outbox.add(code, id, value, 'result')
-  } catch {
-    if (QUERIES.has(path)) return outbox.add(code, id, withItems(value), 'result')
-    const fitted = sendable(value, (error) => {
-      if (COMMANDS.has(path)) throw error
-      return new Error(`this value cannot be sent: ${messageOf(error)}`)
-    })
-    outbox.add(code, id, fitted, 'result', true)
-  }
+function rulesOf(path: string): Rules {
+  if (QUERIES.has(path)) return RULES.ofQuery
+  return COMMANDS.has(path) ? RULES.ofCommand : RULES.ofStream
 }

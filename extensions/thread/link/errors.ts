@@ -54,10 +54,15 @@ export class Errors {
     return { classes: classesOf(thrown), fields: Object.fromEntries(fields) as never }
   }
 
+  /** The most specific of these classes that this thread has. */
+  classOf(names: readonly string[]): ErrorClass {
+    return names.map((name) => this.#classes.get(name)).find(Boolean) ?? Error
+  }
+
   unpack(thrown: Thrown): unknown {
     if (thrown === 'the failure') return this.failure?.cause
     if ('value' in thrown) return thrown.value
-    const type = thrown.classes.map((name) => this.#classes.get(name)).find(Boolean) ?? Error
+    const type = this.classOf(thrown.classes)
     const error = Object.setPrototypeOf(new Error(), type.prototype as object) as Error
     for (const [name, field] of Object.entries(thrown.fields)) {
       const value = this.unpack(field)
@@ -70,7 +75,7 @@ export class Errors {
 }
 
 /** The most specific comes first. The error of a dead thread has only its name left. */
-function classesOf(error: Error): string[] {
+export function classesOf(error: Error): string[] {
   const names = []
   for (let it: unknown = error; (it = Object.getPrototypeOf(it)) !== null;)
     names.push((it as object).constructor.name)

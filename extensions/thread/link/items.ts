@@ -2,9 +2,11 @@
 import { ByteReader } from '../../../adapters/client/protocol/byteReader.ts'
 import { FrameWriter } from '../../../adapters/client/protocol/frameWriter.ts'
 import { HEADER_BYTES } from '../../../adapters/net/frame.ts'
-import { decode } from '../../../lib/codec/decode.ts'
 import { encode } from '../../../lib/codec/encode.ts'
-import { encodeState } from '../../../lib/codec/encodeState.ts'
+import type { Errors } from './errors.ts'
+import { decodeValue, encodeValue, Encoded } from './values/crossing.ts'
+import { FORM, formOf, type Form } from './values/form.ts'
+import type { Rules } from './values/parts.ts'
 import type { Wire } from './wire.ts'
 
 export const ITEM = {
@@ -25,8 +27,7 @@ export const ITEM = {
 
 export type ItemCode = (typeof ITEM)[keyof typeof ITEM]
 
-/** Marks a value that is encoded as for a snapshot, which takes cycles, and leaves functions out. */
-const AS_STATE = 0x80
+const FORM_BITS = FORM.state | FORM.parts
 
 /** Many results and all ends are `null`, which needs no codec. */
 const NULL = new Uint8Array()
@@ -42,11 +43,16 @@ export class Outbox {
     private readonly afterTurn?: () => void,
   ) {}
 
-  /** Copies the value at once, because it may be borrowed. Throws `NotReplicable`, whose path begins with `name`. */
-  add(code: ItemCode, id: number, value: unknown, name: string, isState = false): void {
-    const bytes =
-      value === null ? NULL : isState ? encodeState(value) : encode(value, 'message', name)
-    this.addBytes(isState ? code | AS_STATE : code, id, bytes)
+  /** Copies plain data at once, because it may be borrowed. Throws `NotReplicable`, whose path begins with `name`. */
+  add(code: ItemCode, id: number, value: unknown, name: string): void {
+    this.addBytes(code, id, value === null ? NULL : encode(value, 'message', name))
+  }
+
+  /** The same for what may contain any value of the application. */
+  addValue(code: ItemCode, id: number, value: unknown, rules: Rules): void {
+    if (value instanceof Encoded) return this.addBytes(code | value.form, id, value.bytes)
+    const form = formOf(value)
+    this.addBytes(code | form, id, value === null ? NULL : encodeValue(value, rules, form))
   }
 
   addBytes(code: number, id: number, bytes: Uint8Array): void {
@@ -73,19 +79,18 @@ export class Outbox {
   }
 }
 
-const asMessage = (bytes: Uint8Array, at: number, end: number) =>
-  at === end ? null : decode(bytes, at, end, 'message')
-const asState = (bytes: Uint8Array, at: number, end: number) =>
-  at === end ? null : decode(bytes, at, end, 'state')
-
 export function readItems(
   frame: Uint8Array,
+  errors: Errors,
   onItem: (code: ItemCode, id: number, value: unknown) => void,
 ): void {
+  let form: Form = FORM.message
+  const asValue = (bytes: Uint8Array, at: number, end: number) =>
+    at === end ? null : decodeValue(form, bytes, at, end, errors)
   for (const reader = new ByteReader(frame.subarray(HEADER_BYTES)); !reader.isAtEnd;) {
     const [code, id] = [reader.u8(), reader.u32()]
+    form = (code & FORM_BITS) as Form
     if (code === ITEM.apply) onItem(code, id, ['apply', reader.readBytes()])
-    else
-      onItem((code & ~AS_STATE) as ItemCode, id, reader.read(code & AS_STATE ? asState : asMessage))
+    else onItem((code & ~FORM_BITS) as ItemCode, id, reader.read(asValue))
   }
 }

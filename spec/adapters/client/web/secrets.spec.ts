@@ -10,6 +10,7 @@ import { Logins, otherThan, secretOf, vault, type Sent, type User } from './vaul
 import { IDS, PATHS, VirtualSite } from './virtualSite.ts'
 
 // No user ever receives the secret of another. Each page names the other user, and async checks correct that.
+// `secrets.users.spec.ts` changes the user of a page.
 // A new wave of all kinds of requests begins in each turn, so one fault meets each kind at every point where it waits.
 
 const old = (await import(await released('adapters/client.ts', '0.5'))) as {
@@ -107,18 +108,21 @@ interface Case {
   readonly fault: string
   readonly checks: 'allow' | 'deprecated'
   readonly server: 'leader' | 'follower'
+  readonly host: 'node' | 'handle'
   readonly seed: number
 }
 
 const FIRST_SEED = Number(process.env['SEED'] ?? 1)
 
-/** Every fifth is in the sample, which has each fault, both kinds of checks and both servers. */
-const CASES = Object.keys(FAULTS)
-  .flatMap((fault) =>
-    (['allow', 'deprecated'] as const).flatMap((checks) =>
-      (['leader', 'follower'] as const).map((server) => ({ fault, checks, server })),
-    ),
-  )
+const CELLS = Object.keys(FAULTS).flatMap((fault) =>
+  (['allow', 'deprecated'] as const).flatMap((checks) =>
+    (['leader', 'follower'] as const).map((server) => ({ fault, checks, server })),
+  ),
+)
+
+/** Every fifth is in the sample, which has each fault, both kinds of checks, both servers and both hosts. */
+const CASES = (['node', 'handle'] as const)
+  .flatMap((host) => CELLS.map((one) => ({ ...one, host })))
   .map((one, i): Case => ({ ...one, seed: 100 * FIRST_SEED + i }))
 
 interface Request {
@@ -191,8 +195,8 @@ it('every request that needs a check takes part', () => {
 })
 
 itSampled(CASES, 5)(
-  'no user gets the secret of another across $fault, with $checks checks on the $server',
-  async ({ fault, checks, server, seed }) => {
+  'no user gets the secret of another across $fault, with $checks checks on the $host of the $server',
+  async ({ fault, checks, server, host, seed }) => {
     // A client of 0.5 sends no command to a follower.
     const kinds = TYPES.filter((kind) => kind !== 'session' || server === 'leader')
     const ticks$ = new Subject<number>()
@@ -205,6 +209,7 @@ itSampled(CASES, 5)(
     const site = await VirtualSite.open(PATHS.ip_hash, logins[checks], seed, {
       machine: vault,
       log: false,
+      hasHandles: host === 'handle',
     })
     const visitors = new Visitors(site)
     site.home = site[server]
@@ -222,7 +227,10 @@ itSampled(CASES, 5)(
       visitors.from = (await firstValueFrom(leader()!.status$)).lastIndex + 1
       await site.settle(pages[name].apply({ type: 'open' }))
     }
-    const places = Object.keys(HIDING_PLACES)
+    // Each thread has its own WeakMap, so no copy has the identity of an object.
+    const places = Object.keys(HIDING_PLACES).filter(
+      (it) => host === 'node' || !it.includes('identity'),
+    )
     const waves = Array.from({ length: WAVES }, (_, wave) => {
       const place = places[(5 * seed + wave) % places.length]!
       return kinds.flatMap((kind) => {

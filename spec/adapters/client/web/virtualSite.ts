@@ -12,6 +12,7 @@ import { serveCoordination } from 'rxraft/coordination'
 import { memory, memoryDisk } from 'rxraft/storage/memory'
 import { latency, network, type Partition } from 'rxraft/transport/memory'
 import { seeded } from '../../../../extensions/testing/seeded.ts'
+import { handleOf } from '../../../extensions/thread/inProcess.ts'
 import { raft } from '../../../support/production.ts'
 import { shop } from './shop.ts'
 import { FAST, Lane, socketTo } from './virtualLink.ts'
@@ -102,6 +103,8 @@ export class VirtualSite {
       readonly maxSessions?: number
       readonly machine?: object
       readonly log?: false
+      /** Whether clients reach each node through the handle of a thread. */
+      readonly hasHandles?: boolean
     },
   ) {
     this.#random = seeded(seed)
@@ -127,6 +130,7 @@ export class VirtualSite {
   }
 
   start(id: string): void {
+    const { hasHandles, ...limits } = this.limits
     const node = raft({
       id,
       members: IDS,
@@ -141,13 +145,14 @@ export class VirtualSite {
       electionTimeout: [600, 1_200],
       scheduler: this.clock,
       random: this.#random,
-      ...(this.limits as object),
+      ...(limits as object),
     }) as unknown as Running['node']
     node.leader$.subscribe((leader) => leader?.id === id && (this.leader = id))
     const http = createServer()
-    const { watch } = serveCoordination(node)
+    const served = hasHandles ? (handleOf(node).node as unknown as typeof node) : node
+    const { watch } = serveCoordination(served)
     const options = { cluster: 'shop', server: http, WebSocketServer, watch, scheduler: this.clock }
-    const serving = serveWebSockets(node, { ...options, ...this.options }).subscribe()
+    const serving = serveWebSockets(served, { ...options, ...this.options }).subscribe()
     const connected = node.connect()
     const kill = () => [serving, connected].forEach((it) => it.unsubscribe())
     this.running.set(id, { node, http, kill })

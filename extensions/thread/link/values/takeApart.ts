@@ -1,0 +1,317 @@
+// Turns a value into plain data for the codec, and patches that `putTogether` applies to the decoded copy.
+import { types } from 'node:util'
+import { NotReplicable } from '../../../../lib/codec/errors.ts'
+import { messageOf } from '../../../../lib/protocol/errors.ts'
+import { isTable } from '../../../../lib/protocol/support/tableMark.ts'
+import { isInstance, isPlainObject, prototypeOf } from '../../../../lib/protocol/support/values.ts'
+import { isReplay, withReplays } from '../../../../lib/results/iterators.ts'
+import { isIterator, isObject } from '../../../../lib/results/search.ts'
+import { classesOf } from '../errors.ts'
+import { inheritedMembers, isCarried, ownMembers, type Key, type Members } from './members.ts'
+import type { Parts, Patch, Rules, Special } from './parts.ts'
+
+/** Where a part stands. */
+interface Place {
+  readonly parent?: Place
+  readonly key: Key
+  readonly depth: number
+  /** Whether JSON would leave it out. Such a part may lead anywhere, as to a socket, so only its use can fail. */
+  readonly isHidden: boolean
+  /** The getters on the way to it. Each may return a new object with the same getters. */
+  readonly getters: number
+}
+
+const MAX_GETTERS = 2
+
+/** Enumerable getters can make a value endless. */
+const MAX_DEPTH = 100_000
+
+/** The hidden objects that cross: so many for each value, and so many more for each of its other objects. */
+const HIDDEN = { ofRequest: 1_000, ofResult: 10_000, each: 16 }
+
+/** These only describe their object, so a class that has `toJSON` is asked for all of them. By their arguments. */
+const CONVERSIONS = new Map<Key, readonly string[]>([
+  ['toString', ['']],
+  ['valueOf', ['']],
+  [Symbol.toPrimitive, ['string', 'number', 'default']],
+])
+
+/** Node.js itself reads these getters. */
+const HARMLESS = new Set<Key>(['name', 'message', 'stack'])
+
+export const takeApart = (value: unknown, rules: Rules): Parts => new Taker(rules).take(value)
+
+class Taker {
+  readonly #copies = new Map<object, object>()
+  readonly #patches = new Map<object, Patch>()
+  readonly #specials = new Set<unknown>()
+  readonly #classes = new Map<object | null, { members: Members; copy: object } | undefined>()
+  /** Hidden parts come last, so that they take no room from others. Lists also need no stack. */
+  readonly #work = { shown: [] as (() => void)[], hidden: [] as (() => void)[] }
+  #room: number
+
+  constructor(private readonly rules: Rules) {
+    this.#room = rules.isRequest ? HIDDEN.ofRequest : HIDDEN.ofResult
+  }
+
+  take(value: unknown): Parts {
+    const root = { value: undefined }
+    const place = { key: this.rules.name, depth: 0, isHidden: false, getters: 0 }
+    this.#set(root, 'value', true, place, () => value)
+    for (const work of this.#work.shown) work()
+    for (const work of this.#work.hidden) work()
+    return [root, [...this.#patches.values()], [...this.#specials] as Special[]]
+  }
+
+  #later({ isHidden }: Place, work: () => void): void {
+    this.#work[isHidden ? 'hidden' : 'shown'].push(work)
+  }
+
+  #patch(target: object): Patch {
+    if (!this.#patches.has(target)) this.#patches.set(target, { target, properties: [] })
+    return this.#patches.get(target)!
+  }
+
+  #special(...special: Special): Special {
+    this.#specials.add(special)
+    return special
+  }
+
+  /** Returns the copy of a part, or what stands for it. */
+  #part(place: Place, read: () => unknown): unknown {
+    try {
+      return this.#copy(read(), place)
+    } catch (error) {
+      const what = error instanceof NotReplicable ? error.reason : messageOf(error)
+      if (place.isHidden) return this.#special('lost', pathOf(place), what)
+      if (!this.rules.replacesUnfit) throw error
+      return new Error(`this value cannot be sent: ${messageOf(error)}`)
+    }
+  }
+
+  #copy(value: unknown, place: Place): unknown {
+    if (typeof value === 'symbol') return this.#symbol(value) ?? refuse(place, 'a symbol')
+    if (typeof value === 'function') {
+      if (this.rules.refusesFunctions && !place.isHidden) refuse(place, 'a function')
+      return this.#special('function', pathOf(place))
+    }
+    if (!isObject(value)) return value
+    if (this.#copies.has(value)) return this.#copies.get(value)
+    this.#room += place.isHidden ? -1 : HIDDEN.each
+    if (this.#room < 0 || place.depth > MAX_DEPTH) refuse(place, 'so large an object')
+    if (isIterator(value) && !place.isHidden && !this.rules.isRequest)
+      return this.#copy(itemsOf(value, place), place)
+    // The rows of a table are plain data.
+    return isTable(value) ? value : this.#object(value, place)
+  }
+
+  #symbol(symbol: symbol): Special | undefined {
+    const key = Symbol.keyFor(symbol)
+    if (key !== undefined) return this.#special('registered', key)
+    const name = symbol.description?.slice('Symbol.'.length) ?? ''
+    return Reflect.get(Symbol, name) === symbol ? this.#special('well-known', name) : undefined
+  }
+
+  #object(value: object, place: Place): object {
+    const own = ownMembers(value)
+    const type = this.#classOf(value, place)
+    const memberOf = (key: Key) => own.get(key) ?? type?.members.get(key)
+    const hasJson =
+      typeof memberOf('toJSON')?.value === 'function' &&
+      !(isPlainObject(value) && this.rules.refusesFunctions)
+    const json = hasJson ? (value as { toJSON(): unknown }).toJSON() : value
+    // The log has only this, and a schema notices if it expects an object.
+    if (this.rules.name === 'command' && !isObject(json) && !isContainer(value))
+      return json as never
+    const copy = emptyCopyOf(value, json !== value, place)
+    this.#copies.set(value, copy)
+    if (type !== undefined) this.#patch(copy).prototype = type.copy
+    if (types.isProxy(value) && !Array.isArray(value)) this.#unnamed(copy, place).isProxy = true
+    if (isInstance(value, Error)) {
+      this.#patch(copy).classes = classesOf(value)
+      for (const key of ['name', 'message']) if (!own.has(key)) own.set(key, { get: () => '' })
+    }
+    const isShown = (isPlainObject(copy) && json === value) || Array.isArray(copy)
+    if (hasJson)
+      this.#convert(value, copy, json, memberOf, inside(place, 'toJSON', isContainer(value)))
+    this.#later(place, () => {
+      this.#fillContainer(value, copy, place)
+      for (const [key, member] of own) {
+        if (hasJson && (key === 'toJSON' || CONVERSIONS.has(key))) continue
+        const isHidden = !isShown || !isCarried(copy, key, member.enumerable === true)
+        this.#member(value, copy, key, member, inside(place, key, isHidden), json)
+      }
+      for (const [key, member] of type?.members ?? []) {
+        const at = inside(place, key, true)
+        if (member.get && !own.has(key) && this.#mayGet(value, at, json))
+          this.#member(value, copy, key, { get: () => '' }, at, json)
+      }
+    })
+    return copy
+  }
+
+  /** All objects of a class share one prototype, whose methods and getters fail. */
+  #classOf(value: object, place: Place) {
+    const prototype = prototypeOf(value)
+    if (this.#classes.has(prototype)) return this.#classes.get(prototype)
+    const members = inheritedMembers(prototype)
+    const type = members && { members, copy: {} }
+    this.#classes.set(prototype, type)
+    for (const [key, member] of members ?? []) {
+      const [at, part] = [inside(place, key, true), member.value as unknown]
+      if (key === 'constructor' && typeof part === 'function')
+        this.#patch(type!.copy).properties.push([
+          key,
+          this.#special('class', part.name, type!.copy),
+          false,
+        ])
+      else if (member.get) this.#set(type!.copy, key, false, at, () => refuse(at, 'a getter'))
+      else this.#set(type!.copy, key, member.enumerable === true, at, () => part)
+    }
+    return type
+  }
+
+  /** A getter that `toJSON` shows has been called anyway. */
+  #mayGet(value: object, { key, getters }: Place, json: unknown): boolean {
+    if (key === Symbol.toStringTag || (HARMLESS.has(key) && isInstance(value, Error))) return true
+    if (json !== value && isObject(json) && Object.hasOwn(json, key)) return true
+    return !this.rules.isRequest && getters < MAX_GETTERS
+  }
+
+  #member(
+    value: object,
+    copy: object,
+    key: Key,
+    member: PropertyDescriptor,
+    place: Place,
+    json: unknown,
+  ): void {
+    const isComputed = member.get !== undefined && place.isHidden
+    const mayRead = !isComputed || this.#mayGet(value, place, json)
+    const at = isComputed ? { ...place, getters: place.getters + 1 } : place
+    const read = (): unknown => (mayRead ? Reflect.get(value, key) : refuse(place, 'a getter'))
+    this.#set(copy, key, member.enumerable === true, at, read)
+  }
+
+  #set(copy: object, key: Key, isEnumerable: boolean, place: Place, read: () => unknown): void {
+    const sentKey = typeof key === 'string' ? key : this.#symbol(key)
+    if (sentKey === undefined) {
+      const unnamed = this.#unnamed(copy, place.parent!)
+      unnamed.symbols.push(String(key))
+      if (isEnumerable && this.rules.name === 'query') unnamed.guardsCopies = true
+      return
+    }
+    const isField = isCarried(copy, key, isEnumerable)
+    const fill = (): void => {
+      const part = this.#part(place, read)
+      if (isField && !this.#specials.has(part)) define(copy, key, part)
+      else {
+        // So the rest of the object can still be encoded, as for a client.
+        const isFunction =
+          this.#specials.has(part) && (part as Special)[0] === 'function' && !Array.isArray(copy)
+        this.#patch(copy).properties.push([sentKey, part, isEnumerable && !isFunction])
+      }
+    }
+    // This keeps the order of the fields.
+    if (isField) define(copy, key, undefined)
+    if (place.isHidden) this.#later(place, fill)
+    else fill()
+  }
+
+  #unnamed(copy: object, place: Place): NonNullable<Patch['unnamed']> {
+    return (this.#patch(copy).unnamed ??= { path: pathOf(place), symbols: [] })
+  }
+
+  #fillContainer(value: object, copy: object, place: Place): void {
+    const memberOf = (member: unknown): unknown => {
+      const part = this.#part(inside(place, '0'), () => member)
+      if (this.#specials.has(part)) this.#patch(copy).hasSpecialMembers = true
+      return part
+    }
+    if (copy instanceof Set) for (const member of value as Set<unknown>) copy.add(memberOf(member))
+    if (copy instanceof Map)
+      for (const [key, item] of value as Map<unknown, unknown>)
+        copy.set(memberOf(key), memberOf(item))
+  }
+
+  /** Lets the copy give the same JSON, text and number. */
+  #convert(
+    value: object,
+    copy: object,
+    json: unknown,
+    memberOf: (key: Key) => PropertyDescriptor | undefined,
+    place: Place,
+  ): void {
+    const add = (key: Key, results: Record<string, unknown>): void => {
+      const method = this.#special('function', pathOf({ ...place, key }), results)
+      const sentKey = typeof key === 'string' ? key : this.#symbol(key)!
+      this.#patch(copy).properties.push([sentKey, method, false])
+    }
+    this.#later(place, () => add('toJSON', { '*': this.#part(place, () => json) }))
+    for (const [key, hints] of CONVERSIONS) {
+      const method: unknown = memberOf(key)?.value
+      if (typeof method !== 'function') continue
+      const at = { ...place, key, isHidden: true }
+      const resultOf = (hint: string) =>
+        this.#part(at, (): unknown => Reflect.apply(method, value, hint ? [hint] : []))
+      this.#later(at, () => add(key, Object.fromEntries(hints.map((it) => [it, resultOf(it)]))))
+    }
+  }
+}
+
+const inside = (parent: Place, key: Key, isHidden = false): Place => ({
+  parent,
+  key,
+  depth: parent.depth + 1,
+  isHidden: isHidden || parent.isHidden,
+  getters: parent.getters,
+})
+
+/** It leaves indexes out, because the objects of a list share their class, and so its errors. */
+function pathOf(place: Place): string {
+  let path = ''
+  for (let at = place; ; at = at.parent) {
+    const { key } = at
+    if (at.parent === undefined) return String(key) + path
+    if (typeof key === 'symbol') path = `[${String(key)}]${path}`
+    else if (!/^\d+$/.test(key)) path = `.${key}${path}`
+  }
+}
+
+function refuse(place: Place, what: string): never {
+  throw new NotReplicable(pathOf(place), `${what} cannot leave its thread: use plain data`)
+}
+
+function define(copy: object, key: string, value: unknown): void {
+  if (key !== '__proto__') return void Reflect.set(copy, key, value)
+  Object.defineProperty(copy, key, { value, enumerable: true, writable: true, configurable: true })
+}
+
+const isContainer = (value: object): boolean =>
+  ArrayBuffer.isView(value) ||
+  [Array, Map, Set, Date, ArrayBuffer].some((type) => isInstance<object>(value, type))
+
+function emptyCopyOf(value: object, hasJson: boolean, place: Place): object {
+  if (Array.isArray(value)) return new Array<unknown>(value.length)
+  if (ArrayBuffer.isView(value) || isInstance(value, ArrayBuffer)) return value
+  if (isInstance(value, Map)) return new Map()
+  if (isInstance(value, Set)) return new Set()
+  if (isInstance(value, Date)) return new Date(Date.prototype.getTime.call(value))
+  if (isInstance(value, RegExp)) return new RegExp(value)
+  if (isInstance(value, Error)) return new Error()
+  // The content of some objects is not in their fields, as that of a promise.
+  const tag = Object.prototype.toString.call(value).slice('[object '.length, -1)
+  const hasFields = Object.keys(value).length > 0 && !isInstance(value, String)
+  if (tag !== 'Object' && !hasFields && !hasJson && !isPlainObject(value))
+    refuse(place, `an object of the class ${tag}`)
+  return prototypeOf(value) === null ? (Object.create(null) as object) : {}
+}
+
+/** An iterator gives its items once, but a result can cross for its caller and for each stream. */
+const replays = new WeakMap<object, object>()
+
+function itemsOf(iterator: object, place: Place): readonly unknown[] {
+  if (!replays.has(iterator)) replays.set(iterator, withReplays(iterator) as object)
+  const replay = replays.get(iterator)!
+  return isReplay(replay) ? replay.toJSON() : refuse(place, 'an async iterator')
+}
