@@ -28,6 +28,8 @@ export interface Shared<T> {
   update(change: (value: T) => T | PromiseLike<T>, options?: AbortOptions): Promise<T>
 }
 
+type Change<T> = Parameters<Shared<T>['update']>[0]
+
 /** `updates` has the latest update of each name: those of one process take turns, so they do not conflict. */
 export function createShared<T>(
   { link, name }: Pick<QueueContext, 'link' | 'name'>,
@@ -43,11 +45,7 @@ export function createShared<T>(
     map((present) => ({ ...present, isRead: true })),
   )
 
-  const compareAndSet = async (
-    change: (value: T) => T | PromiseLike<T>,
-    options: AbortOptions | undefined,
-    login: CallLogin | undefined,
-  ): Promise<T> => {
+  const compareAndSet = async (change: Change<T>, options?: AbortOptions, login?: CallLogin) => {
     check.callable(change, 'change')
     const deadline = link.scheduler.now() + link.timeout
     let present = await toPromise(present$, options)

@@ -199,7 +199,7 @@ describe.each(KINDS)('with %s tokens', (kind) => {
     const seen: unknown[] = []
     draft$
       .pipe(propose(page))
-      .subscribe({ next: (it) => seen.push(it), error: (it) => seen.push(endOf(it)) })
+      .subscribe({ next: (it) => seen.push(it), error: (it: unknown) => seen.push(endOf(it)) })
     world.token = tokenFor(user)
     page.reconnect()
     await site.pass(500)
@@ -264,7 +264,7 @@ describe.each(KINDS)('with %s tokens', (kind) => {
       const ended$ = new Subject<void>()
       const events: unknown[] = []
       const work = ({ value }: { value: unknown }) => (events.push(value), firstValueFrom(ended$))
-      const worker = jobs.work(work).subscribe({ error: (it) => events.push(endOf(it)) })
+      const worker = jobs.work(work).subscribe({ error: (it: unknown) => events.push(endOf(it)) })
       await site.settle(jobs.addAll([{ value: 1 }, { value: 2 }]))
       await site.until(() => events.length > 0)
       if (what.endsWith('outage')) [world.isDown] = [true, cut()]
