@@ -9,7 +9,8 @@ export type ValueOutcome<T, R> =
   | {
       readonly value: T
       readonly ok: false
-      readonly error: Error
+      /** An error of rxraft has a `code`. */
+      readonly error: Error & { readonly code?: string }
       /** `unknown` if the command may have taken effect, or may yet. */
       readonly outcome: Outcome
     }

@@ -66,6 +66,14 @@ compiles('an outcome has the types of its value and its result', () => {
   >()
 })
 
+compiles('the error of an outcome has a code, and a fake needs none', () => [
+  of(deposit).pipe(
+    propose(node, { outcomes: true }),
+    map((it) => !it.ok && it.error.code === 'no-space'),
+  ),
+  { value: 1, ok: false, error: new Error(), outcome: 'none' } satisfies ValueOutcome<1, never>,
+])
+
 compiles('a plain machine has one type of result', () => {
   expectTypeOf(propose(plain)).toEqualTypeOf<InputOperator<number, number>>()
   expectTypeOf(propose(plainPart)).toEqualTypeOf<InputOperator<number, number>>()
