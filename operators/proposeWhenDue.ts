@@ -6,7 +6,10 @@ import {
   distinctUntilChanged,
   EMPTY,
   first,
+  identity,
   ignoreElements,
+  mergeMap,
+  Observable,
   of,
   repeat,
   ReplaySubject,
@@ -14,26 +17,23 @@ import {
   take,
   tap,
   timer,
-  type Observable,
 } from 'rxjs'
 import { boundaryOf } from '../lib/boundary/boundary.ts'
 import { guarded, timingOf } from '../lib/boundary/operatorRows.ts'
-import { wholeOf, type AnyPart } from '../lib/boundary/part.ts'
+import { linkOf, type AnyPart } from '../lib/boundary/part.ts'
 import { threadOf } from '../lib/boundary/thread.ts'
-import { ConfigError, isRaftError, messageOf } from '../lib/protocol/errors.ts'
-import type { Millis } from '../lib/protocol/types.ts'
+import { isRaftError, messageOf } from '../lib/protocol/errors.ts'
+import type { Index, Millis } from '../lib/protocol/types.ts'
 import type { Call, Checked, HasCalls, ResultFor } from '../lib/types/calls.ts'
-import type { RaftNode } from '../lib/types/node.ts'
+import type { RaftNode, SubmitObserver } from '../lib/types/node.ts'
+import { acrossTerms, type DueTime } from './dueTimes.ts'
 import type { InputOperator } from './inOrder.ts'
-import { propose } from './propose.ts'
+import { nodeFor } from './serverOnly.ts'
 import { whileLeader } from './whileLeader.ts'
-
-/** Milliseconds since 1970, or nothing if nothing will be due. */
-type DueTime = number | null | undefined
 
 type Node = RaftNode<unknown, unknown>
 
-/** The pause after a command. It doubles while the time stays the same. */
+/** The pause after a command. It doubles while commands make no progress and the time stays the same. */
 const MIN_PAUSE_MS = 10
 const MAX_PAUSE_MS = 1_000
 
@@ -42,7 +42,7 @@ const CLOCK_POLL_MS = 1_000
 
 /**
  * Proposes `command` when the latest time of the source has come, and emits each result. Subscribe on every server:
- * only the leader subscribes to the source, which is usually a `select` or a `liveQuery`.
+ * only the leader proposes. The source is usually a `select` or a `liveQuery`, and need not replay its latest time.
  *
  * ```
  * source                           4------u---|     4 is a time, and u is undefined
@@ -50,7 +50,7 @@ const CLOCK_POLL_MS = 1_000
  * ```
  *
  * The command is repeated until the source emits a later time or none, so let its handler find what is due at `now`.
- * Commands are 10 ms apart, and up to a second while the time stays the same. A command that fails, and a time that is
+ * Commands are 10 ms apart, and up to a second while they make no progress. A command that fails, and a time that is
  * no number, log `due-work-failed`. Completes when the node stops, and errors with the node and with the source.
  */
 export function proposeWhenDue<C extends Call, const G extends C['input']>(
@@ -66,13 +66,7 @@ export function proposeWhenDue(
   target: object,
   ...rest: [command: unknown]
 ): InputOperator<DueTime, unknown> {
-  const node = wholeOf(target) as Node
-  if ('connection$' in (node as object))
-    throw new ConfigError(
-      'the node of proposeWhenDue',
-      'a client',
-      'a node, because it runs on the leader',
-    )
+  const node = nodeFor('proposeWhenDue', target as Node, 'it runs on the leader')
   const warn = (problem: string): Observable<never> => {
     node.tools.report('due-work-failed', `proposeWhenDue ${problem}`)
     return EMPTY
@@ -82,34 +76,62 @@ export function proposeWhenDue(
     isRaftError(error) && error.retryable
       ? EMPTY
       : warn(`repeats its command, which has failed: ${messageOf(error)}`)
-  const attempt$ = of(rest[0]).pipe(propose(target as Node), catchError(onError))
+  const { wrap = identity } = linkOf(target) ?? {}
+  const attempt$ = defer(() => submitted(node, wrap(rest[0]))).pipe(catchError(onError))
   const until = (time: DueTime): Observable<number> => {
     if (time === undefined || time === null) return EMPTY
     if (typeof time === 'number' && !Number.isNaN(time)) return clockReaches(node, time)
     const given = typeof time === 'number' ? 'NaN' : `of the type ${typeof time}`
     return warn(`ignores a time that is ${given}: give milliseconds since 1970, or undefined`)
   }
-  return (times) => {
-    const work$ = defer(() => times).pipe(
+  const lead = (times$: Observable<DueTime>): Observable<unknown> => {
+    const work$ = times$.pipe(
       distinctUntilChanged(),
       connect((time$) => attempts(node, time$, until, attempt$), {
         connector: () => new ReplaySubject(1),
       }),
     )
-    return guarded(
-      'proposeWhenDue',
-      [node, ...rest],
-      defer(() => whileLeader(node, () => work$)),
-    )
+    return whileLeader(node, () => work$)
   }
+  const { scheduler } = timingOf(node, 'propose')
+  return (times) => guarded('proposeWhenDue', [node, ...rest], acrossTerms(times, scheduler, lead))
 }
+
+/** A command that has succeeded. */
+interface Success<R> {
+  readonly result: R
+  readonly index: Index
+}
+
+/** The operator `propose` does not emit the index. */
+const submitted = (node: Node, command: unknown): Observable<Success<unknown>> =>
+  new Observable((subscriber) => {
+    const observer: SubmitObserver<unknown> = {
+      get closed() {
+        return subscriber.closed
+      },
+      applied: (result, index) => {
+        subscriber.next({ result, index })
+        subscriber.complete()
+      },
+      failed: (error) => subscriber.error(error),
+    }
+    node.submit(command, observer, { ordered: true })
+  })
+
+/** Whether the reducer has returned another state for the command at `index`. A database cannot tell. */
+export const hasChanged = (
+  node: Pick<Node, 'tools'>,
+  index: Index,
+): Observable<boolean | undefined> =>
+  threadOf(node)?.stream('hasChanged', index) ?? of(boundaryOf(node)?.timing.hasChanged?.(index))
 
 /** Makes one attempt at a time. `time$` replays its latest value. */
 function attempts<R>(
   node: Node,
   time$: Observable<DueTime>,
   until: (time: DueTime) => Observable<number>,
-  attempt$: Observable<R>,
+  attempt$: Observable<Success<R>>,
 ): Observable<R> {
   const { scheduler } = timingOf(node, 'propose')
   let last = { time: NaN, pause: 0, endedAt: -Infinity }
@@ -120,9 +142,18 @@ function attempts<R>(
     const left = last.endedAt + (time === last.time ? last.pause : MIN_PAUSE_MS) - scheduler.now()
     return left > 0 ? timer(left, scheduler).pipe(ignoreElements()) : EMPTY
   }
-  const onAttempted = (time: number): void => {
-    const pause = time === last.time ? Math.min(2 * last.pause, MAX_PAUSE_MS) : MIN_PAUSE_MS
-    last = { time, pause, endedAt: scheduler.now() }
+  const attempt = (time: number): Observable<R> => {
+    let pause = time === last.time ? Math.min(2 * last.pause, MAX_PAUSE_MS) : MIN_PAUSE_MS
+    const noteProgress = ({ result, index }: Success<R>): Observable<never> =>
+      hasChanged(node, index).pipe(
+        tap((isChanged) => void ((isChanged ?? result !== 0) && (pause = MIN_PAUSE_MS))),
+        ignoreElements(),
+      )
+    return attempt$.pipe(
+      tap(() => (succeeded = time)),
+      mergeMap((success) => concat(of(success.result), noteProgress(success))),
+      tap({ complete: () => (last = { time, pause, endedAt: scheduler.now() }) }),
+    )
   }
   return time$.pipe(
     tap({ complete: () => (hasSourceEnded = true) }),
@@ -135,9 +166,7 @@ function attempts<R>(
     ),
     tap({ complete: () => (isOver = true) }),
     take(1),
-    switchMap((time) =>
-      attempt$.pipe(tap({ next: () => (succeeded = time), complete: () => onAttempted(time) })),
-    ),
+    switchMap(attempt),
     repeat({ delay: () => (isOver ? EMPTY : of(true)) }),
   )
 }

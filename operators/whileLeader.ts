@@ -1,5 +1,4 @@
 import {
-  catchError,
   defer,
   distinctUntilChanged,
   EMPTY,
@@ -7,19 +6,24 @@ import {
   filter,
   map,
   of,
+  retry,
   switchMap,
   take,
   takeUntil,
+  tap,
+  type MonoTypeOperatorFunction,
   type Observable,
   type ObservableInput,
   type OperatorFunction,
 } from 'rxjs'
 import { boundaryOf } from '../lib/boundary/boundary.ts'
 import { guarded } from '../lib/boundary/operatorRows.ts'
-import { wholeOf, type AnyPart } from '../lib/boundary/part.ts'
-import { codeOf } from '../lib/protocol/errors/raftError.ts'
+import type { AnyPart } from '../lib/boundary/part.ts'
+import { originOf, type RoleOrigin } from '../lib/boundary/roleOrigin.ts'
+import { isRaftError } from '../lib/protocol/errors/raftError.ts'
 import type { RaftNode, RoleStatus } from '../lib/types/node.ts'
 import type { Term } from '../lib/protocol/types.ts'
+import { nodeFor } from './serverOnly.ts'
 
 type Work<T> = (term: Term) => ObservableInput<T>
 
@@ -34,8 +38,9 @@ type Node = Pick<RaftNode<never, unknown>, 'role$' | 'status$' | 'tools'>
  * ```
  *
  * `work` gets the term as a fencing token, because another leader may begin its work a moment before this one is
- * unsubscribed. A stop unsubscribes from the work before it refuses calls. Completes when the node has stopped, and
- * errors with the node and with `work`.
+ * unsubscribed. A stop unsubscribes from the work before it refuses calls. A call that fails because the leadership
+ * ends only ends the work, which begins again in the same term if a transfer fails. Completes when the node has stopped,
+ * and errors with the node and with other errors of `work`.
  */
 export function whileLeader<T>(node: Node | AnyPart, work: Work<T>): Observable<T>
 /**
@@ -52,7 +57,7 @@ export function whileLeader<T>(node: Node | AnyPart, work: Work<T>): Observable<
  * whileLeader(work)     -----a--b--c------a--b|
  * ```
  *
- * Completes with the roles. Errors if the roles or the work do; `retry()` begins again.
+ * Completes with the roles. Errors if the roles or the work do, but not because the leadership ends; `retry()` begins again.
  */
 export function whileLeader<T>(work: Work<T>): OperatorFunction<RoleStatus, T>
 export function whileLeader<T>(
@@ -60,26 +65,45 @@ export function whileLeader<T>(
 ): Observable<T> | OperatorFunction<RoleStatus, T> {
   const [target, ...rest] = args
   if (typeof target === 'function')
-    return (role$) =>
-      // Released marbles show this work during a stop, so only a refusal ends it.
-      role$.pipe(duringTerms((term) => defer(() => target(term)).pipe(exceptRefusal(role$))))
-  const node = wholeOf<Node>(target)
+    // Released marbles show this work during a stop, so only a refusal ends it.
+    return duringTerms((term, origin) => defer(() => target(term)).pipe(untilRefused(origin, term)))
+  const node = nodeFor<Node>('whileLeader', target, 'it runs on the leader')
+  const timing = boundaryOf(node)?.timing
   const once = (term: Term) =>
     logApplied(node).pipe(
       switchMap(() => rest[0]!(term)),
-      exceptRefusal(node),
-      takeUntil(boundaryOf(node)?.timing.refusing$ ?? EMPTY),
+      untilRefused(timing, term),
+      takeUntil(timing?.refusing$ ?? EMPTY),
     )
   return guarded('whileLeader', [node, ...rest], node.role$.pipe(duringTerms(once)))
 }
 
-/** A node that leaves transfers its leadership first, so a stop can refuse a call with either error. */
-const exceptRefusal = <T>(owner: object) =>
-  catchError<T, Observable<never>>((error: unknown) => {
-    const isRefusal = codeOf(error) === 'stopped' || codeOf(error) === 'not-leader'
-    if (isRefusal && boundaryOf(owner)?.timing.isStopping?.()) return EMPTY
-    throw error
+/** The errors with which a call can fail because its node no longer leads. */
+const LOSSES = ['stopped', 'not-leader', 'superseded', 'overtaken', 'unanswered']
+
+const mayBeLoss = (error: unknown): boolean =>
+  isRaftError(error) &&
+  (LOSSES.includes(error.code) || ('reason' in error && error.reason === 'notLeader'))
+
+/**
+ * Ends the work without its error if the leadership ends, and begins it again if a transfer fails. An error can come
+ * before the role that explains it, and from any node, so only the node of the role can tell.
+ */
+function untilRefused<T>(origin: RoleOrigin | undefined, term: Term): MonoTypeOperatorFunction<T> {
+  let known = 0
+  return retry({
+    delay: (error: unknown) => {
+      if (origin?.refusalsIn === undefined || !mayBeLoss(error)) throw error
+      if (origin.isStopping?.()) return EMPTY
+      return origin.refusalsIn(term, known).pipe(
+        tap((refusals) => {
+          if (refusals === known) throw error
+          known = refusals
+        }),
+      )
+    },
   })
+}
 
 /** The tools of a handle of `rxraft/thread` have no steps, so they ask the thread. */
 interface InThread {
@@ -100,13 +124,15 @@ export const logApplied = ({ status$, tools }: Node): Observable<unknown> =>
     take(1),
   )
 
-function duringTerms<T>(work: Work<T>): OperatorFunction<RoleStatus, T> {
+function duringTerms<T>(
+  work: (term: Term, origin: RoleOrigin | undefined) => Observable<T>,
+): OperatorFunction<RoleStatus, T> {
   return (roles) =>
     roles.pipe(
-      map(({ role, term }) => (role === 'leader' ? term : undefined)),
+      map((it) => (it.role === 'leader' ? { term: it.term, origin: originOf(it) } : undefined)),
       // Without this, `switchMap` would let the work finish after the last role.
       endWith(undefined),
-      distinctUntilChanged(),
-      switchMap((term) => (term === undefined ? EMPTY : work(term))),
+      distinctUntilChanged((a, b) => a?.term === b?.term),
+      switchMap((led) => (led === undefined ? EMPTY : work(led.term, led.origin))),
     )
 }

@@ -27,6 +27,7 @@ export interface Ending {
   readonly isHot: boolean
   /** The pause between the attempts of a call that keeps failing. */
   readonly pause?: Millis | undefined
+  readonly hasRole?: boolean | undefined
   readonly copier?: () => Copy | undefined
 }
 

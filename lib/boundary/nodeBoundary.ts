@@ -11,7 +11,7 @@ export class NodeBoundary extends Boundary {
   readonly #endings: NodeEndings
 
   constructor(host: Host) {
-    const endings = new NodeEndings(host.scheduler, host.failure, host.hold)
+    const endings = new NodeEndings(host)
     super(host, endings)
     this.#host = host
     this.#endings = endings

@@ -1,6 +1,9 @@
+import type { Observable } from 'rxjs'
 import { Stopped } from '../protocol/errors.ts'
 import { codeOf } from '../protocol/errors/raftError.ts'
-import { Endings } from './endings.ts'
+import type { Host } from './boundary.ts'
+import { Endings, type Ending } from './endings.ts'
+import { withOrigin } from './roleOrigin.ts'
 import { afterTurn, yieldThen } from './yieldThen.ts'
 
 /** The endings of a node, which can also fail and drain. */
@@ -9,6 +12,15 @@ export class NodeEndings extends Endings {
   #hasDeliveredFailure = false
   /** Whether a promise has got `Overloaded` since the last drain. */
   #hasRejected = false
+
+  constructor(private readonly host: Host) {
+    super(host.scheduler, host.failure, host.hold)
+  }
+
+  override observable<T>(source$: Observable<T>, ending: Ending): Observable<T> {
+    const guarded$ = super.observable(source$, ending)
+    return ending.hasRole ? withOrigin(guarded$, this.host) : guarded$
+  }
 
   override rejection(error: unknown): unknown {
     this.#hasRejected ||= codeOf(error) === 'overloaded'

@@ -25,6 +25,7 @@ import { Deadlines } from '../../lib/support/deadlines.ts'
 import { NodeSubscription } from './nodeSubscription.ts'
 import type { Notices } from '../notices/notices.ts'
 import { HeldResults } from './heldResults.ts'
+import { Leadership } from './leadership.ts'
 import { Ordering } from './proposals/ordering.ts'
 import { Proposals } from './proposals/proposals.ts'
 import { IndexReads } from './reads/indexReads.ts'
@@ -69,6 +70,7 @@ export class Dispatcher<C, R> {
   readonly state$ = this.#replayed(this.#states.all$)
   /** The latest state, replayed, and those of later steps that are not routine. */
   readonly notableState$ = this.#replayed(this.#states.notable$)
+  readonly leadership = new Leadership()
   readonly deadlines: Deadlines
   readonly heldResults: HeldResults
   readonly proposals: Proposals<C, R>
@@ -260,6 +262,7 @@ export class Dispatcher<C, R> {
       this.proposals.logged.diverged = divergedError(step.state, 'unknown')
     }
     this.#appliedIndex = step.state.appliedIndex
+    this.leadership.onStep(step)
     // Reads come first: `readable` is an answer about the state that the machine has in this step.
     for (const answer of step.answers) this.#onAnswer(answer)
     if (answersStaleReads(step.state)) this.indexReads.onApplied(step.state.appliedIndex)
@@ -280,6 +283,7 @@ export class Dispatcher<C, R> {
     for (const ordering of this.#orderings) ordering.onStep(step)
     if (leaderOf(step.state) !== undefined) this.quorumReads.retry()
     this.#notifyDrain(step)
+    this.leadership.afterStep()
     this.#isDelivering = false
     this.#afterDelivery?.()
   }

@@ -51,9 +51,9 @@ describe('proposeWhenDue', () => {
   const always = (time: number) => NEVER.pipe(startWith(time))
   const SLOWER = [0, 10, 30, 70, 150, 310, 630, 1270, 2270, 3270]
 
-  it('slows down while the time stays the same, and a new time ends that pause', () => {
+  it('slows down while nothing changes, and a new time ends that pause', () => {
     const time$ = new BehaviorSubject(0)
-    const { times, pass } = start(time$)
+    const { times, pass } = start(time$, 0)
     pass(3500)
     time$.next(1)
     pass(5)

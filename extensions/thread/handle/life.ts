@@ -48,6 +48,7 @@ export class Life {
       // Before the end, the node itself refuses.
       isRefusing: () => this.hasEnded,
       refusing$: merge(refusing$, this.ending$),
+      refusalsIn: (term, known) => this.stream('refusalsIn', term, known),
       report: this.report,
       copierOf: (row) => copierOf(row, recode),
       selfWaits: new SelfWaits(scheduler, (message) => this.report('stop-cut-short', message)),

@@ -8,7 +8,7 @@ import { withinHeap } from '../../../lib/codec/heap.ts'
 import type { ClientCounts, RefusalReason } from '../../../lib/types/toolTypes.ts'
 import type { MetricsOptions } from '../../../node/metrics/metrics.ts'
 import { leaderChanges } from '../../../operators/leaderChanges.ts'
-import { clockReaches } from '../../../operators/proposeWhenDue.ts'
+import { clockReaches, hasChanged } from '../../../operators/proposeWhenDue.ts'
 import { logApplied } from '../../../operators/whileLeader.ts'
 import type { ReplicaEvent } from '../../replica/rules/state.ts'
 import type { Callee } from '../link/callee.ts'
@@ -76,6 +76,8 @@ export function serve(replica: AnyReplica, callee: Callee, host: Host): void {
     ...lifeOf(node, boundary, callee, turns),
     ...readersOfSteps(replica, node),
     clockReaches: (time: number) => clockReaches(replica, time),
+    hasChanged: (index: number) => hasChanged(replica, index),
+    refusalsIn: boundary.timing.refusalsIn,
     countClients: (changes: ClientCounts) => addCounts(tools.clients, changes),
     get coordination() {
       return host.serverOf(replica)

@@ -25,6 +25,7 @@ import { appliedWithoutCommand } from '../common/consumerPositions.ts'
 import { copyState } from '../../../lib/support/copyState.ts'
 import { withEntryLevel } from '../../../lib/support/entryLevel.ts'
 import { componentsOf } from '../manifests/components.ts'
+import { ChangedEntries } from './changedEntries.ts'
 import { checkRestored, formOf, type Form } from './forms.ts'
 import { Origins } from './origins.ts'
 import { StateReader } from './stateReader.ts'
@@ -59,6 +60,7 @@ export interface Application<Q, A> extends Required<Snapshots> {
   readonly current: Machine<unknown, never, unknown, Q, A>
   isWitness: boolean
   readonly failures: SavedFailures
+  readonly changed: Pick<ChangedEntries, 'has'>
   readonly commands: Pick<DecodedCommands<unknown>, 'release'>
   /** Leaves the old state to the garbage collector. Until a restore has ended, each use of the state throws `error`. */
   readonly dropState: (error: Error) => void
@@ -101,6 +103,7 @@ export const createApplication = <S, C, R, Q, A>(
 
 class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   readonly failures = new SavedFailures()
+  readonly changed = new ChangedEntries()
   /** A witness has no state to upgrade. */
   isWitness = false
   dropped: Error | undefined
@@ -302,6 +305,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
         this.failures.lastMended = index
         throw new Error('this command failed with earlier code, and stays failed')
       }
+      this.changed.set(index, next !== this.#held)
       this.#state = next
       if (reduced.isStateAlone) this.options.onStateAlone?.(index)
       if (reduced.nested) return { index, term, command, ok: true, result, nested: reduced.nested }

@@ -19,6 +19,7 @@ function largestOf(
     view: () => ({ index: 1, state }),
     query: () => undefined,
     isDropped: () => false,
+    hasChanged: () => true,
   }
   return describeLargest({ machine, log, driver: { facts: () => facts, reducer } }, used)
 }

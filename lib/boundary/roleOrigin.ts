@@ -1,0 +1,46 @@
+// Leads from a role to the node that has emitted it, whatever operators lie between.
+import { Observable } from 'rxjs'
+import type { Term } from '../protocol/types.ts'
+
+/** What the work of a leader needs to know of its node after a failed call. */
+export interface RoleOrigin {
+  readonly isStopping?: (() => boolean) | undefined
+  /**
+   * Emits how many batches the node has refused as the leader of `term`. If that is more than `known`, it first waits for
+   * the end of a transfer. Completes without a value once that leadership is over, or the node stops.
+   */
+  readonly refusalsIn?: ((term: Term, known: number) => Observable<number>) | undefined
+}
+
+const ORIGIN = /* @__PURE__ */ Symbol.for('rxraft.origin')
+
+interface Role {
+  readonly role: string
+  readonly term: Term
+  readonly [ORIGIN]?: RoleOrigin
+}
+
+/** An operator such as `map` makes another object of this one. */
+let emitting: Role | undefined
+
+/** Each subscriber must have its own copy of a role. No comparison of objects sees the mark. */
+export const withOrigin = <T>(role$: Observable<T>, origin: RoleOrigin): Observable<T> =>
+  new Observable((subscriber) => {
+    const next = (value: T): void => {
+      const role = value as Role
+      if (role.role !== 'leader') return subscriber.next(value)
+      const outer = emitting
+      emitting = Object.defineProperty(role, ORIGIN, { value: origin })
+      try {
+        subscriber.next(value)
+      } finally {
+        emitting = outer
+      }
+    }
+    const error = (cause: unknown): void => subscriber.error(cause)
+    return role$.subscribe({ next, error, complete: () => subscriber.complete() })
+  })
+
+/** Call it when the role arrives. A role that a test has drawn has no origin. */
+export const originOf = (role: Role): RoleOrigin | undefined =>
+  role[ORIGIN] ?? (emitting?.term === role.term ? emitting[ORIGIN] : undefined)

@@ -1,0 +1,85 @@
+import {
+  connect,
+  filter,
+  from,
+  isObservable,
+  map,
+  merge,
+  Observable,
+  ReplaySubject,
+  retry,
+  share,
+  switchMap,
+  takeUntil,
+  timer,
+  type ObservableInput,
+  type SchedulerLike,
+} from 'rxjs'
+
+/** Milliseconds since 1970, or nothing if nothing will be due. */
+export type DueTime = number | null | undefined
+
+/** A leader's own subscription gets this long to bring a time. */
+const GRACE_MS = 10
+
+/** A source can fail on a server that does not lead, as a live query does during an outage. */
+const RETRY_MS = 1_000
+
+/** A value of the subscription that lasts through all terms. */
+interface Heard {
+  readonly time: DueTime
+  /** It came during the subscription, so a later subscriber gets a newer one in its place. */
+  readonly isInitial: boolean
+}
+
+/**
+ * Gives `lead` a stream of times to which each new leader subscribes. That subscribes to the source, which may read the
+ * state only then. The source may also replay nothing, so a subscription that lasts through all terms fills its gaps.
+ */
+export function acrossTerms<T>(
+  times: ObservableInput<DueTime>,
+  scheduler: SchedulerLike,
+  lead: (time$: Observable<DueTime>) => Observable<T>,
+): Observable<T> {
+  return new Observable((subscriber) => {
+    const source$ = forManyReaders(times)
+    const heard$ = new ReplaySubject<Heard>(1)
+    subscriber.add(
+      withInitials(source$)
+        .pipe(retry({ delay: () => timer(RETRY_MS, scheduler) }))
+        .subscribe(heard$),
+    )
+    const missed = (own$: Observable<Heard>): Observable<DueTime> =>
+      heard$.pipe(
+        switchMap(({ time, isInitial }) =>
+          timer(GRACE_MS, scheduler).pipe(
+            map(() => time),
+            // The first value of `startWith(undefined)` does not revoke a time.
+            takeUntil(own$.pipe(filter((it) => isInitial || !it.isInitial || isTime(it.time)))),
+          ),
+        ),
+      )
+    const time$ = withInitials(source$).pipe(
+      connect((own$) => merge(missed(own$), own$.pipe(map(({ time }) => time)))),
+    )
+    return lead(time$).subscribe(subscriber)
+  })
+}
+
+const isTime = (time: DueTime): boolean => time !== undefined && time !== null
+
+/** A generator or a stream gives each value to only one reader. */
+function forManyReaders(times: ObservableInput<DueTime>): Observable<DueTime> {
+  const time$ = from(times)
+  if (isObservable(times)) return time$
+  return time$.pipe(
+    share({ connector: () => new ReplaySubject(1), resetOnComplete: false, resetOnError: false }),
+  )
+}
+
+const withInitials = (source$: Observable<DueTime>): Observable<Heard> =>
+  new Observable((subscriber) => {
+    let isInitial = true
+    source$.pipe(map((time) => ({ time, isInitial }))).subscribe(subscriber)
+    isInitial = false
+  })
