@@ -420,7 +420,7 @@ interface Commands {
         isBack?: boolean
         /** Tells the workers of one session apart. Default: 0. */
         worker?: number
-        /** The request follows a command of its own process that adds a job. With the rule `requestsAhead`, it gets one out of turn. */
+        /** Only workers of release 0.8 send it: the request follows a command of their own process that adds a job. With the rule `requestsAhead`, it gets one out of turn. */
         isAhead?: boolean
       },
     /** `states` has the new state for each report, or `undefined` if it came too late. */

@@ -3,7 +3,6 @@ import { boundaryOf, type NodeThread } from 'rxraft/internal'
 import { randomName } from '../ambient.ts'
 import { Takers } from '../client/takers.ts'
 import type { Topic } from '../protocol.ts'
-import { handOver } from './handOver.ts'
 import type { Risk } from './majority.ts'
 import type { CoordinationNode } from './node.ts'
 
@@ -13,11 +12,6 @@ export function serverInThread(node: CoordinationNode, thread: NodeThread) {
   const ask = <T>(path: string, afterEnd: T): T =>
     boundary.refusal({}) ? afterEnd : thread.ask(`coordination.${path}`)
   const leader$ = boundary.inner(node, 'leader$')
-  const takers = new Takers()
-  handOver(node, takers, {
-    change$: thread.stream('coordination.forecasts.change$'),
-    nextJob: (queue, token) => thread.stream('coordination.forecasts.nextJob', queue, token),
-  })
   return {
     stopped$: leader$.pipe(ignoreElements(), endWith(true), share()) as Observable<unknown>,
     time$: thread.stream<number>('coordination.time$'),
@@ -26,7 +20,7 @@ export function serverInThread(node: CoordinationNode, thread: NodeThread) {
       return ask('rules', 0)
     },
     changes: (topic: Topic) => thread.stream<unknown>('coordination.changes', topic),
-    takers,
+    takers: new Takers(),
     deaths: {
       process: ask('deaths.process', randomName()),
       onReturn: (client: string) => thread.tell('coordination.deaths.onReturn', client),

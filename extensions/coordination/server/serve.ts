@@ -36,8 +36,6 @@ import {
 import { SETS_ON_REQUEST } from '../rules.ts'
 import { compareClocks } from './clocks.ts'
 import { DeathWatch } from './deaths.ts'
-import { Forecasts } from './forecasts.ts'
-import { handOver } from './handOver.ts'
 import { serverInThread } from './inThread.ts'
 import { risks, type Risk } from './majority.ts'
 import { ignoreError, readLocal, type CoordinationNode } from './node.ts'
@@ -61,7 +59,6 @@ class Server {
   readonly #observers = new Observers<string, unknown>()
   readonly deaths: DeathWatch
   readonly takers = new Takers()
-  readonly forecasts = new Forecasts()
   /** Emits the time that most servers show, or nothing. */
   readonly time$: Observable<number>
   readonly #risk$ = new BehaviorSubject<Risk>(undefined)
@@ -110,15 +107,13 @@ class Server {
     ignoreError(risks(node, notices$).pipe(takeUntil(this.stopped$))).subscribe((risk) =>
       this.#risk$.next(risk),
     )
-    handOver(node, this.takers, this.forecasts)
     ignoreError(node.commits$).subscribe((commit) => {
-      this.forecasts.onApplied(commit)
       if (!commit.ok) return
       for (const { command, result } of commit.nested ?? [commit]) {
         // An earlier release lets these commands reach the main part before `since`.
         if (!isForPart(command) || !isResult(result)) continue
         this.#noteRules(command[1] as Command, result, commit.isReplay === true)
-        this.#onCommit(command[1] as Command, result, commit.nested !== undefined)
+        this.#onCommit(command[1] as Command, result)
         // The rules of version 0.2 neither check a retention nor store it.
         if (result.rules) retentions.onCommand(command[1] as Command, commit.isReplay === true)
         if (commit.isReplay !== true) result.troubles?.forEach((it) => this.#troubles$.next(it))
@@ -162,19 +157,14 @@ class Server {
     }
   }
 
-  #onCommit(command: Command, result: Result, isNested: boolean): void {
-    const { clock, changes = [] } = result
+  #onCommit(command: Command, { clock, changes = [] }: Result): void {
     const isSet = command.type === 'setSchedule' || command.type === 'setBoundedSchedule'
     if (isSet || command.type === 'advanceSchedules') this.#schedules.onChange(isSet)
     if (SCHEDULING.has(command.type)) this.#scheduling$.next()
     if (clock !== undefined) this.#timekeeper.onClock(clock)
     const origin = 'session' in command && command.session?.origin
     if (origin) this.deaths.onCommandOf(origin)
-    const taker =
-      command.type === 'add' &&
-      (isNested
-        ? this.forecasts.onEnqueued(command, result as Result<'add'>)
-        : typeof command.taker === 'string' && command.taker)
+    const taker = command.type === 'add' && typeof command.taker === 'string' && command.taker
     for (const change of changes)
       this.#observers.notify(
         topicKey(change),

@@ -1,4 +1,4 @@
-import { NEVER, type Observable } from 'rxjs'
+// A process may block after it has added a job, or have a broken worker. So it has no claim on that job.
 import { combine, raft, type PartContext, type RaftNode } from 'rxraft'
 import { coordinate, coordination, enqueue, type WorkOptions } from 'rxraft/coordination'
 import { sqlite } from 'rxraft/machine/sqlite'
@@ -12,7 +12,7 @@ import { handleOf } from '../thread/inProcess.ts'
 import { record } from './world.ts'
 
 interface Order {
-  readonly type: 'book' | 'look'
+  readonly type: 'book'
   readonly job?: string
 }
 
@@ -65,14 +65,14 @@ async function start(
   const indexes: number[] = []
   nodes[0]!.commits$.subscribe(({ command, index }) => {
     const { type } = (Array.isArray(command) ? command[1] : command) as { type: string }
-    if (!['book', 'look', 'add', 'work'].includes(type)) return
+    if (!['book', 'add', 'work'].includes(type)) return
     indexes[log.length] = index
     log.push(type)
   })
   for (const [i, queue] of queues.entries()) {
-    const handle = ({ value }: { value: string }): Observable<never> | Promise<unknown> => {
+    const handle = (): Promise<unknown> => {
       starts.push(ids[i]!)
-      return value === 'endless' ? NEVER : queue.counts()
+      return queue.counts()
     }
     await queue.setSchedule('needs the latest rules', '@yearly', '', { startAt: 8e15 })
     record(queue.work(handle, options))
@@ -82,17 +82,15 @@ async function start(
   async function calm() {
     await eventually(async () => {
       const { waiting, running, completed } = await queues[0]!.counts()
-      return waiting === 0 && running + completed === starts.length && running <= endless
+      return waiting === 0 && running === 0 && completed === starts.length
     })
     for (const queue of queues) await queue.counts()
     await new Promise(setImmediate)
   }
-  let endless = 0
   /** The commands that an order causes. A job that is handed over runs when the order has its result. */
   async function order(at: number, given: Order) {
     const before = log.length
     const node = nodes[at]!
-    if (given.job === 'endless') endless++
     const steps = record(node.tools.steps$)
     // A request begins outside a microtask.
     await new Promise((resolve) => setImmediate(() => resolve(handles[at]!.apply(given))))
@@ -106,51 +104,30 @@ async function start(
   }
   await order(0, { type: 'book', job: 'first' })
   starts.fill('')
-  return { order, queues, calm, log, startedOn: () => starts.join('') }
+  return { order, queues, calm, startedOn: () => starts.join('') }
 }
 
-const HANDED_OVER = { commands: 'book,work,work', isHandedOver: true }
-
 it.each([
-  ['a reducer', 1],
-  ['a reducer', 10],
-  ['SQLite', 10],
+  ['a reducer', false],
+  ['SQLite', false],
+  ['a reducer', true],
 ] as const)(
-  'a command of %s hands its job over in its commit: concurrency %i',
-  async (kind, concurrency) => {
-    const { order } = await start('a', { concurrency }, MACHINES[kind])
-    expect(await order(0, { type: 'book', job: 'x' })).toEqual(HANDED_OVER)
+  'no worker holds the job of a command before its process has answered the wake-up: %s, in a thread: %s',
+  async (kind, inThread) => {
+    const { order } = await start('a', { concurrency: 10 }, MACHINES[kind], inThread)
+    expect(await order(0, { type: 'book', job: 'x' })).toEqual({
+      commands: 'book,work,work',
+      isHandedOver: false,
+    })
   },
 )
 
-it.each(['a', 'abc'])('the handle of a thread hands a job over too: servers %s', async (ids) => {
-  const { order } = await start(ids, { concurrency: 10 }, undefined, true)
-  for (const at of [...ids].keys())
-    expect(await order(at, { type: 'book', job: 'x' })).toEqual(HANDED_OVER)
-})
-
-it('each of three replicas hands a job to its own worker, whose turn it may not be', async () => {
-  const { order, queues, calm, log, startedOn } = await start('abc', { concurrency: 10 })
-  for (const at of [2, 2, 1, 0, 0])
-    expect(await order(at, { type: 'book', job: 'x' })).toEqual(HANDED_OVER)
-  log.length = 0
-  await queues[0]!.add('x')
-  await calm()
-  expect([startedOn(), log.join()]).toEqual(['ccbaaa', 'add,work,work'])
-})
-
-it('a worker that runs a job leaves the next one to those that have waited longer', async () => {
-  const { order, startedOn } = await start('ab', { concurrency: 10 })
-  for (let i = 0; i < 4; i++) await order(0, { type: 'book', job: 'endless' })
-  expect(startedOn()).toBe('abab')
-})
-
-it('no worker asks behind a kind of command that never or seldom adds a job', async () => {
-  const { order } = await start('a', {})
-  expect((await order(0, { type: 'look' })).commands).toBe('look')
-  expect((await order(0, { type: 'book' })).commands).toBe('book,work')
-  for (let i = 0; i < 3; i++) {
-    expect((await order(0, { type: 'book', job: 'x' })).commands).toBe('book,work,work')
-    expect((await order(0, { type: 'book' })).commands).toBe('book')
-  }
-})
+it.each(['add', 'enqueue'])(
+  'a process that calls %s gets no more jobs than other idle workers',
+  async (way) => {
+    const { order, queues, calm, startedOn } = await start('abc', { concurrency: 10 })
+    for (let i = 0; i < 6; i++)
+      await (way === 'add' ? queues[0]!.add('x').then(calm) : order(0, { type: 'book', job: 'x' }))
+    expect([...startedOn()].sort().join('')).toBe('aabbcc')
+  },
+)
