@@ -8,7 +8,6 @@ import { isIdle, isUnsettled, type Conditions, type Fault } from './conditions.t
 import { isHot, marblesOf } from './drawings.ts'
 import { checkValue, STREAM_NAMES, type Inputs, type StreamName } from './inputChecks.ts'
 import { currentTest, type MarbleTest } from './marbleTest.ts'
-import { isRestartOf, strayHot } from './strayHots.ts'
 import { faultOfLeader, strayDrawing } from './unseenFaults.ts'
 
 /** What the checks see of a server. */
@@ -37,7 +36,8 @@ export class DrawnFaults {
   readonly #released$ = new ReplaySubject<void>(1)
 
   constructor(
-    private readonly inputs: Inputs & Pick<ClusterOptions<never, never, never>, 'electionTimeout'>,
+    private readonly inputs: Inputs &
+      Pick<ClusterOptions<never, never, never>, 'electionTimeout' | 'behavesLike'>,
     private readonly ids: readonly NodeId[],
     private readonly serverOf: (id: NodeId) => Server,
   ) {}
@@ -54,11 +54,9 @@ export class DrawnFaults {
           this.#refusal ??
           this.#unconnected() ??
           this.#late(failure !== undefined) ??
-          this.#swapped() ??
           this.#outlasted(failure) ??
           this.#cutShort() ??
-          strayDrawing(test, this.#stoppedAt) ??
-          (this.#atEnd && strayHot(test, this.#atEnd, this.#endAt)),
+          strayDrawing(test, this.#stoppedAt),
       )
     }
     return test !== undefined
@@ -111,6 +109,8 @@ export class DrawnFaults {
     if (test === undefined) return EMPTY
     const end = this.#onEnd()
     if (this.#assertedAfter(end) !== undefined) return this.#lastColumn$()
+    // A released test may stop its servers early on purpose, and claim the silence after that.
+    if (this.inputs.behavesLike === undefined) return EMPTY
     // A few more dashes only align the lines.
     const aligned = end + this.electionTimeout
     this.#endedUnsettled = this.#isReacting() && test.claimsSilenceBeyond(aligned)
@@ -183,18 +183,6 @@ export class DrawnFaults {
     const fault = this.#assertedAfter(hasFailed ? this.#endAt : this.#stoppedAt)
     const expected = `before the end of the cluster at ${this.#endAt - this.#origin} ms, because an expected diagram covers it: move the end`
     return fault && this.#errorAt(fault, expected)
-  }
-
-  /** A restart of a running server is no slip, but the two are swapped if each precedes its crash, and no crash is in view. */
-  #swapped(): Error | undefined {
-    const [crashes = [], restarts = []] = [this.inputs.crash$, this.inputs.restart$].map((it) =>
-      marblesOf(it, isHot(it) ? this.#origin : this.#startedAt),
-    )
-    const [[at, value] = [Infinity]] = restarts
-    const end = this.#stoppedAt
-    if (at >= end || !isRestartOf(crashes, restarts) || crashes[0]![0] < end) return undefined
-    const expected = 'swapped with crash$, which crashes that server only after the end'
-    return this.#errorAt({ name: 'restart$', at, value }, expected)
   }
 
   #outlasted(failure: (() => unknown) | undefined): Error | undefined {

@@ -13,11 +13,6 @@ const WATCH_MS = 100
 /** Looks for a slip in the inputs of a test that has ended. */
 type Check = (failure: (() => unknown) | undefined) => Error | undefined
 
-/** A call of `expectObservable` or `expectSubscriptions`, as RxJS keeps it. */
-interface Comparison {
-  readonly actual: unknown
-}
-
 const tests = /* @__PURE__ */ new WeakMap<TestScheduler, MarbleTest>()
 
 /** The test whose `run()` is under way. */
@@ -40,8 +35,8 @@ export class MarbleTest {
   readonly expected: Expected[] = []
   /** While a cluster runs on after its end, only the diagrams that go on beyond this time are checked. */
   overtimeAfter: Millis | undefined
-  readonly #hots: TestScheduler['hotObservables'] = []
-  readonly #comparisons: Comparison[] = []
+  /** The calls of `expectObservable` and `expectSubscriptions`. */
+  readonly #comparisons: unknown[] = []
   #observedUntil: Millis = -Infinity
   #observesEnd = false
   #failure: (() => unknown) | undefined
@@ -69,14 +64,6 @@ export class MarbleTest {
 
   get hasExpectations(): boolean {
     return this.assertedUntil >= 0 || this.#comparisons.length > 0
-  }
-
-  /** Each `hot()` that never had a subscriber, unless `expectSubscriptions` asserts that. */
-  get unusedHots(): readonly unknown[] {
-    return this.#hots.filter(
-      ({ subscriptions }) =>
-        subscriptions.length === 0 && !this.#comparisons.some((it) => it.actual === subscriptions),
-    )
   }
 
   /**
@@ -113,9 +100,8 @@ export class MarbleTest {
   }
 
   #finish(flush: () => void): void {
-    // RxJS empties both lists in its flush.
-    this.#hots.push(...this.scheduler.hotObservables)
-    this.#comparisons.push(...(Reflect.get(this.scheduler, 'flushTests') as Comparison[]))
+    // RxJS empties this list in its flush.
+    this.#comparisons.push(...(Reflect.get(this.scheduler, 'flushTests') as unknown[]))
     try {
       flush()
     } catch (error) {

@@ -19,7 +19,8 @@ type Servers = ReturnType<typeof threeServers>
 type Draw = (helpers: RunHelpers, time: string) => object
 type Claim = (servers: Servers, diagram: string, helpers: RunHelpers) => void
 
-const threeServers = (create: typeof cluster, options: object = {}) => create(3, options)
+const threeServers = (create: typeof cluster, options: object = {}) =>
+  create(3, { behavesLike: '0.8', ...options })
 
 const leaderOfC = (servers: Servers) => servers.leader$('c').pipe(filter(Boolean))
 
@@ -97,7 +98,7 @@ describe.each(Object.entries({ cluster, productionCluster }))('%s', (_, create) 
       test((_, time) => ({ partitions$: network(`${time} (b)`) }), '20ms', A_STAYS, '25ms')()
     })
 
-    it.each(FAULTS.filter(([name]) => !name.includes('cut')))(
+    it.each(FAULTS.filter(([name]) => name === 'a partition'))(
       'a test fails if %s is given to no cluster',
       (_, draw) => {
         const forgotten: Draw = (helpers, time) => (draw(helpers, time), {})
@@ -129,26 +130,14 @@ describe.each(Object.entries({ cluster, productionCluster }))('%s', (_, create) 
     })
   })
 
-  it.each<[string, (helpers: RunHelpers) => object | void, string]>([
-    ['a crash of a follower', ({ hot }) => void hot('20ms c'), 'crash$'],
-    ['a crash of a group', ({ hot }) => void hot('20ms (ab)'), 'crash$'],
-    [
-      'a crash with its restart',
-      ({ hot }) => (hot('20ms a-b'), { restart$: hot('30ms a-b') }),
-      'crash$',
-    ],
-    ['a restart', ({ hot }) => (hot('30ms a'), { crash$: hot('20ms a') }), 'restart$'],
-    ['a rolling deploy', ({ hot }) => void [hot('20ms c--b--a'), hot('21ms c--b--a')], 'crash$'],
-    [
-      'a cut',
-      ({ hot }) => void hot('20ms x-h', { x: [['a', 'b']], h: [] }),
-      'partitions$ or cuts$',
-    ],
-  ])('a test fails if the hot() of %s is forgotten', (_, draw, option) => {
-    expect(run(draw)).toThrow(`given to the cluster as ${option}`)
-  })
-
   it.each<[string, (helpers: RunHelpers) => object | void]>([
+    ['the id of a server', ({ hot }) => void hot('20ms a')],
+    ['a group of ids', ({ hot }) => void hot('20ms (ab)')],
+    ['the ids of the restarts', ({ hot }) => (hot('20ms a-b'), { restart$: hot('30ms a-b') })],
+    ['the id of a crashed server', ({ hot }) => (hot('30ms a'), { crash$: hot('20ms a') })],
+    ['the same ids twice', ({ hot }) => void [hot('20ms c--b--a'), hot('21ms c--b--a')]],
+    ['lists of ids', ({ hot }) => void hot('20ms x-h', { x: [['a', 'b']], h: [] })],
+    ['a crash after the end', ({ hot }) => ({ restart$: hot('20ms a'), crash$: hot('70ms a') })],
     ['other letters', ({ hot }) => void hot('20ms a-x')],
     ['letters with values', ({ hot }) => void hot('20ms a', { a: 1 })],
     ['the usual letters of RxJS', ({ hot }) => void [hot('--a--b--c'), hot('-a-b'), hot('a-a')]],
@@ -169,6 +158,14 @@ describe.each(Object.entries({ cluster, productionCluster }))('%s', (_, create) 
       ({ hot, expectSubscriptions }) => expectSubscriptions(hot('20ms a').subscriptions).toBe([]),
     ],
   ])('an unused diagram is no slip: %s', (_, draw) => run(draw)())
+
+  it('a test without behavesLike may stop its servers early, and claim the silence after that', () => {
+    marbles(({ hot }) => {
+      const servers = create(3)
+      expectStream(leaderOfC(servers)).toBe('50ms -')
+      servers.connect(hot('5ms |'))
+    })
+  })
 
   it('one of two clusters may go without the fault of the other', () => {
     marbles(({ hot }) => {
