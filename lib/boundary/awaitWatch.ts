@@ -1,12 +1,11 @@
 import { Observable, type OperatorFunction, type SchedulerLike, type Subscription } from 'rxjs'
-import { PIPE_UNWATCHED } from './unwatched.ts'
 
 /** An async function may return an Observable, whose caller then subscribes. */
 const WARN_AFTER_MS = 1_000
 
-/** Warns once for each member whose cold Observable is awaited or is a service, and is never subscribed. */
+/** Warns once for each member whose cold Observable is awaited, and never subscribed. */
 export class AwaitWatch {
-  /** The warning for each such Observable without a subscriber. */
+  /** The warning for each awaited Observable without a subscriber. */
   readonly #suspects = new Set<() => void>()
   readonly #warned = new Set<string>()
 
@@ -16,9 +15,8 @@ export class AwaitWatch {
   ) {}
 
   /** `await` looks for `then`. A proxy sees that, and the Observable still has no such property. */
-  watch<T>(cold$: Observable<T>, message: string, isService?: boolean): Observable<T> {
-    const idle = isService ? this.suspect(message) : undefined
-    return new Proxy<Observable<T>>(cold$, new Spy(this, message, idle))
+  watch<T>(cold$: Observable<T>, message: string): Observable<T> {
+    return new Proxy<Observable<T>>(cold$, new Spy(this, message))
   }
 
   /** Gives the warning soon, unless you unsubscribe. */
@@ -47,8 +45,6 @@ class Spy implements ProxyHandler<Observable<unknown>> {
   constructor(
     private readonly owner: AwaitWatch,
     private readonly message: string,
-    /** The warning of a service, which all its pipes share. */
-    private readonly idle: Subscription | undefined,
   ) {}
 
   get(cold$: Observable<unknown>, key: PropertyKey): unknown {
@@ -57,23 +53,17 @@ class Spy implements ProxyHandler<Observable<unknown>> {
       return undefined
     }
     const member: unknown = Reflect.get(cold$, key)
-    // The wrapper that asks for this has a watch of its own.
-    if (key === PIPE_UNWATCHED) this.idle?.unsubscribe()
     if (key !== 'subscribe' && key !== 'pipe' && key !== 'run' && key !== Symbol.asyncIterator)
       return member
     this.#isUsed = true
     this.#suspicion?.unsubscribe()
-    if (key === 'pipe') return (...operators: []) => this.#pipe(cold$, operators)
-    this.idle?.unsubscribe()
-    return key === 'subscribe' ? cold$.subscribe.bind(cold$) : member
+    if (key === 'subscribe') return cold$.subscribe.bind(cold$)
+    return key === 'pipe' ? (...operators: []) => this.#pipe(cold$, operators) : member
   }
 
   /** What an operator makes of a cold Observable is cold too. A proxy could break an object of another class. */
   #pipe(cold$: Observable<unknown>, operators: OperatorFunction<unknown, unknown>[]): unknown {
     const piped$ = cold$.pipe(...(operators as []))
-    if (piped$?.constructor === Observable)
-      return new Proxy(piped$, new Spy(this.owner, this.message, this.idle))
-    this.idle?.unsubscribe()
-    return piped$
+    return piped$?.constructor === Observable ? this.owner.watch(piped$, this.message) : piped$
   }
 }

@@ -18,7 +18,7 @@ export class NodeBoundary extends Boundary {
   }
 
   /** Runs `work` once the refusals of this turn have reached their callers, if some may be late. */
-  afterRefusals(work: () => void): void {
+  override afterRefusals(work: () => void): void {
     this.#endings.afterRefusals(work)
   }
 
@@ -26,7 +26,7 @@ export class NodeBoundary extends Boundary {
    * Ends the process with the failure of the node, unless a subscriber or a caller gets it within a turn.
    * `hadCommands` says whether commands were under way, whose observers the boundary does not see.
    */
-  throwUnlessHandled(cause: unknown, hadCommands: boolean): void {
+  override throwUnlessHandled(cause: unknown, hadCommands: boolean): void {
     if (hadCommands && this.hasObservers) return
     this.#endings.unlessFailureIsDelivered(() => reportUnhandledError(cause))
   }

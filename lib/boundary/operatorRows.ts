@@ -7,8 +7,8 @@ import type { Row } from './row.ts'
 const OPERATOR_ROWS = {
   commitsFrom: { kind: 'stream', takes: 2 },
   leaderChanges: { kind: 'stream', takes: 1, copies: 'value' },
-  whileLeader: { kind: 'stream', takes: 2, isService: true },
-  proposeWhenDue: { kind: 'stream', takes: 2, isService: true },
+  whileLeader: { kind: 'stream', takes: 2 },
+  proposeWhenDue: { kind: 'stream', takes: 2 },
   propose: { kind: 'call', takes: 1, hasOptions: true },
   query: { kind: 'call', takes: 1, hasOptions: true },
 } satisfies Record<string, Row>

@@ -1,8 +1,10 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import {
-  defer,
+  concat,
+  EMPTY,
   firstValueFrom,
   ignoreElements,
+  iif,
   interval,
   lastValueFrom,
   map,
@@ -10,7 +12,8 @@ import {
   merge,
   noop,
   of,
-  retry,
+  Subject,
+  switchMap,
   take,
   tap,
   timer,
@@ -161,29 +164,20 @@ describe.each(['a replica', 'the handle of a thread'])('on %s', (host) => {
     proposeWhenDue: (node) => of(undefined).pipe(proposeWhenDue(node, add(1))),
   }
 
-  it('each service without a subscriber gets one warning, also behind a pipe', async () => {
+  it('a service gets no warning if it is subscribed to late, or never', async () => {
     const { node, warnings } = await start()
-    for (const create of Object.values(SERVICES))
-      for (const name of ['x', 'y']) void create(node, name).pipe(retry())
-    await eventually(() => warnings.length >= Object.keys(SERVICES).length)
-    await node.stop()
-    expect(warnings.map((text) => text.split('() has no subscriber')[0]).sort()).toEqual(
-      Object.keys(SERVICES).sort(),
-    )
-  })
-
-  it('a service with a subscriber gets no warning', async () => {
-    const { node, right, warnings } = await start()
+    const switchedOn$ = new Subject<void>()
     for (const create of Object.values(SERVICES)) {
-      create(node, 'x').subscribe()
-      defer(() => create(node, 'y').pipe(tap()).pipe(retry())).subscribe()
+      const service$ = create(node, 'x')
+      concat(switchedOn$, service$).subscribe()
+      switchedOn$.pipe(switchMap(() => service$)).subscribe()
+      iif(() => false, service$, EMPTY).subscribe()
     }
-    merge(right.consume('z', noop), right.follow().run(noop), right.follow()).subscribe()
     // Its warning comes after any of the others.
-    void coordinate(node).schedule('idle', '0 0 1 1 *')
+    await Promise.resolve(node.snapshot())
     await eventually(() => warnings.length > 0)
     await node.stop()
-    expect(warnings).toEqual([expect.stringContaining('.schedule() has no subscriber')])
+    expect(warnings).toEqual([expect.stringContaining('node.snapshot() was awaited')])
   })
 })
 

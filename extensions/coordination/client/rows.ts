@@ -13,7 +13,6 @@ const service = (takes: number): BoundaryRow => ({
   kind: 'stream',
   takes,
   hasOptions: true,
-  isService: true,
 })
 
 const VIEW: BoundaryRow = { kind: 'stream', instead: 'await firstValueFrom() of it' }
