@@ -1,14 +1,17 @@
 // What coordination reads from its surroundings.
 
-import { asyncScheduler, VirtualTimeScheduler, type SchedulerLike } from 'rxjs'
+import { asyncScheduler } from 'rxjs'
+import { timeIn } from 'rxraft/internal'
 
-/** Whether a test moves the time: with a scheduler of RxJS, or the `VirtualClock` of `rxraft/testing`. */
-export const isVirtual = (scheduler: SchedulerLike): boolean =>
-  scheduler instanceof VirtualTimeScheduler || 'isVirtual' in scheduler
+/** A node, or a link to the cluster. */
+export type Timed = Parameters<typeof timeIn>[0]
+
+/** Whether a test moves the time. */
+export const isVirtual = (owner: Timed): boolean => timeIn(owner) === 'virtual'
 
 /** Milliseconds since 1970; in virtual time, since its beginning. */
-export const wallClock = (scheduler: SchedulerLike): number =>
-  Math.max(0, Math.floor((isVirtual(scheduler) ? scheduler : asyncScheduler).now()))
+export const wallClock = (owner: Timed): number =>
+  Math.max(0, Math.floor((isVirtual(owner) ? owner.scheduler : asyncScheduler).now()))
 
 export const randomName = (): string =>
   crypto.getRandomValues(new Uint32Array(4)).reduce((name, n) => name + n.toString(36), '')

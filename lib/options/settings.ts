@@ -9,6 +9,7 @@ import type { SessionLimits } from '../protocol/requests/sessions.ts'
 import type { MachineTraits, ProtocolConfig } from '../protocol/types.ts'
 import { commandTraits } from '../support/commandList.ts'
 import { withinMemory } from '../support/memory.ts'
+import { timeOf, type Time } from '../support/time.ts'
 import { checkAdapters, checkCommandFits, checkOnlyInTests, isDurable } from './checks.ts'
 import { GRACE } from './derived.ts'
 import { DECLARATIONS, type CoreOptions, type RaftOptions } from './options.ts'
@@ -24,6 +25,8 @@ export interface Settings<S, C, R, Q, A> extends Required<
   readonly strict: boolean | undefined
   readonly snapshotChunkBytes: number | undefined
   readonly protocol: ProtocolConfig
+  /** Whether its time is virtual. Every part of the node reads this answer. */
+  readonly time: Time
   /** Returns the seed of a stamp. */
   readonly drawSeed: () => string
 }
@@ -31,7 +34,7 @@ export interface Settings<S, C, R, Q, A> extends Required<
 /** The settings of the engine, which does not depend on the types of commands and results. */
 export type EngineSettings = Omit<Settings<never, never, never, never, never>, 'machine' | 'codec'>
 
-type Filled<S, C, R, Q, A> = Omit<Settings<S, C, R, Q, A>, 'protocol' | 'drawSeed'>
+type Filled<S, C, R, Q, A> = Omit<Settings<S, C, R, Q, A>, 'protocol' | 'drawSeed' | 'time'>
 
 /** Fills in the defaults. Throws `ConfigError` for the first invalid option. */
 export function resolveSettings<S, C, R, Q, A>(
@@ -54,6 +57,7 @@ export function resolveSettings<S, C, R, Q, A>(
   const mayWaitLonger = given.electionTimeout === undefined
   return {
     ...filled,
+    time: timeOf(filled.scheduler),
     drawSeed: () => (random ? drawSeed(random, 4) : crypto.randomUUID().replaceAll('-', '')),
     protocol: {
       ...protocolConfig(filled),
@@ -110,14 +114,16 @@ const defaultsFor = (given: UncheckedOptions): UncheckedOptions =>
       .filter(([name]) => !(name in given))
       .map(([name, { derive, default: fixed, memoryShare }]) => {
         const usual = derive ? derive(given as never) : fixed
-        // A test in virtual time must do the same on every host.
+        // A test, also one in real time, must do the same on every host.
         const isShare = memoryShare !== undefined && given['scheduler'] === undefined
         return [name, isShare ? withinMemory(usual as number, memoryShare) : usual]
       }),
   )
 
 /** The settings of the reducer. */
-function protocolConfig(options: Omit<EngineSettings, 'protocol' | 'drawSeed'>): ProtocolConfig {
+function protocolConfig(
+  options: Omit<EngineSettings, 'protocol' | 'drawSeed' | 'time'>,
+): ProtocolConfig {
   const core = Object.fromEntries(
     Object.entries(DECLARATIONS).flatMap(([name, { isCore }]) =>
       isCore ? [[name, (options as UncheckedOptions)[name]]] : [],

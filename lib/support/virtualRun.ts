@@ -1,6 +1,5 @@
 import { asyncScheduler, noop, Subscription, VirtualAction, type SchedulerLike } from 'rxjs'
 import { ConfigError } from '../protocol/errors.ts'
-import { monotonicScheduler } from './monotonic.ts'
 
 /** Virtual time begins at 0, and the real clock passed this in 2001. */
 const REAL_TIME = 1e12
@@ -24,8 +23,8 @@ export function runningScheduler(): SchedulerLike | undefined {
 }
 
 /** A node in real time does nothing until `run()` has returned, so every test of its silence would pass. */
-export function refuseRealTimeInRun(scheduler: SchedulerLike): void {
-  if (scheduler !== monotonicScheduler || runningScheduler() === undefined) return
+export function refuseRealTimeInRun(): void {
+  if (runningScheduler() === undefined) return
   throw new ConfigError(
     'scheduler',
     undefined,

@@ -6,6 +6,7 @@ import { memoryOf } from '../../lib/codec/memory.ts'
 import type { Described, Storage, Transport } from '../../lib/types/adapterTypes.ts'
 import type { Dispatcher } from './dispatcher.ts'
 import { emitEach } from '../../lib/support/emitEach.ts'
+import { TIME, type Time } from '../../lib/support/time.ts'
 import type { ClientCounts, Datagram, NodeTools } from '../../lib/types/toolTypes.ts'
 import type { Work } from '../stop/work.ts'
 
@@ -32,7 +33,8 @@ export const createTools = (
     openSession,
     ownerOf,
     acknowledge,
-  }: Pick<
+    time,
+  }: { readonly time: Time } & Pick<
     NodeTools,
     | 'askMachine'
     | 'askMembers'
@@ -49,7 +51,8 @@ export const createTools = (
     | 'acknowledge'
   >,
   work: Pick<Work, 'finish' | 'beforeClose' | 'viewEnd$'>,
-): NodeTools => ({
+): NodeTools & { readonly [TIME]: Time } => ({
+  [TIME]: time,
   describe: () => ({ ...storage.describe?.(), ...transport.describe?.() }),
   askMachine,
   askMembers,

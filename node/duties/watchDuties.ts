@@ -16,7 +16,6 @@ import {
   take,
   takeUntil,
   type Observable,
-  type SchedulerLike,
 } from 'rxjs'
 import type { EngineSettings } from '../../lib/options/settings.ts'
 import { uses } from '../../lib/protocol/additions/behaviours.ts'
@@ -24,7 +23,6 @@ import { fullMembers } from '../../lib/protocol/members.ts'
 import type { State } from '../../lib/protocol/state.ts'
 import type { Step } from '../../lib/protocol/turn.ts'
 import type { Coordinating } from '../../lib/support/coordinating.ts'
-import { monotonicScheduler } from '../../lib/support/monotonic.ts'
 import type { NodeTools } from '../../lib/types/toolTypes.ts'
 import { datagrams } from '../calls/tools.ts'
 import type { MachineDriver } from '../machines/driver.ts'
@@ -51,14 +49,13 @@ interface Parts {
 /** The leader warns of a waiting duty only if every member denies that it runs the duty, in several checks in a row. */
 export function watchDuties(parts: Parts): void {
   const { dispatcher, settings, tools, ownDuties } = parts
-  const { protocol, scheduler } = settings
-  if (!uses(protocol, 'dutyChecks')) return
+  if (!uses(settings.protocol, 'dutyChecks')) return
   const rollCall = new RollCall(ownDuties, (to, bytes) => tools.send(to, bytes))
   const steps$ = dispatcher.notableSteps$
   steps$.pipe(datagrams).subscribe({ next: (it) => rollCall.onDatagram(it), error: noop })
   steps$
     .pipe(
-      map(({ state }) => makesChecks(state, scheduler)),
+      map(({ state }) => makesChecks(state, settings)),
       distinctUntilChanged(),
       switchMap((isOn) => (isOn ? neglectedDuties(parts, rollCall) : EMPTY)),
       takeUntil(tools.ending$),
@@ -67,19 +64,19 @@ export function watchDuties(parts: Parts): void {
 }
 
 /** An idle server without peers has no timers, so a test in virtual time may rely on its end. */
-const makesChecks = ({ role }: State, scheduler: SchedulerLike): boolean =>
-  role.type === 'leader' && (role.progress.length > 1 || scheduler === monotonicScheduler)
+const makesChecks = ({ role }: State, { time }: EngineSettings): boolean =>
+  role.type === 'leader' && (role.progress.length > 1 || time === 'system')
 
 /** The timer of an `AbortSignal` keeps no process alive. */
-const checkTimes = (scheduler: SchedulerLike): Observable<unknown> =>
-  scheduler === monotonicScheduler
+const checkTimes = ({ time, scheduler }: EngineSettings): Observable<unknown> =>
+  time === 'system'
     ? defer(() => fromEvent(AbortSignal.timeout(CHECK_MS), 'abort')).pipe(take(1), repeat())
     : interval(CHECK_MS, scheduler)
 
 function neglectedDuties(parts: Parts, rollCall: RollCall): Observable<Duty> {
   const { dispatcher, settings } = parts
   let latestCounts = new Map<string, number>()
-  return checkTimes(settings.scheduler).pipe(
+  return checkTimes(settings).pipe(
     switchMap(() => {
       const before = latestCounts
       const counts = (latestCounts = new Map<string, number>())

@@ -1,5 +1,6 @@
 import {
   asapScheduler,
+  asyncScheduler,
   catchError,
   concatMap,
   concatWith,
@@ -31,7 +32,7 @@ import {
 } from 'rxjs'
 import { isRaftError, type StopTask } from 'rxraft'
 import { ANY_LOGIN, presentLogin, type Boundary, type CallLogin } from 'rxraft/internal'
-import { afterPromises, isVirtual, wallClock } from '../ambient.ts'
+import { afterPromises, isVirtual, wallClock, type Timed } from '../ambient.ts'
 import { checkCommand, checkQuery } from '../checks.ts'
 import { Observers } from '../observers.ts'
 import {
@@ -86,6 +87,7 @@ interface OpenTopic {
 export class Link {
   readonly scheduler: SchedulerLike
   readonly boundary: Boundary
+  readonly #timed: Timed
   readonly stopped$: Observable<unknown>
   /** Completes at a time of the wall clock, or when that steps back. */
   readonly alarm: (time: number) => Observable<never>
@@ -118,7 +120,10 @@ export class Link {
   ) {
     this.scheduler = target.scheduler
     this.boundary = target.boundary
-    this.alarm = createAlarms(this.scheduler)
+    // The option `scheduler` of `coordinate` may differ from that of the node.
+    const isOfNode = target.scheduler === target.boundary.timing.scheduler
+    this.#timed = { scheduler: this.scheduler, tools: isOfNode ? target.tools : undefined }
+    this.alarm = createAlarms(this.#timed)
     this.clock = new CheckedClock({
       wall: () => this.wallClock(),
       monotonic: () => target.monotonicNow(),
@@ -334,10 +339,10 @@ export class Link {
       })
   }
 
-  /** Offers the next job to a waiting worker of this process. Marble tests must keep their columns, so they get no offer. */
+  /** Offers the next job to a waiting worker of this process. Its result waits for promises, which virtual time does not run. */
   offerJob(queue: string): Offer | undefined {
     const sendsAtOnce = this.#probed$ === undefined
-    if (!sendsAtOnce || isVirtual(this.scheduler) || afterPromises === undefined) return undefined
+    if (!sendsAtOnce || isVirtual(this.#timed) || afterPromises === undefined) return undefined
     return this.presence.takers.offer(queue)
   }
 
@@ -348,11 +353,13 @@ export class Link {
 
   atEndOfTurn(work: () => void): void {
     const { scheduler } = this
-    ;(isVirtual(scheduler) ? scheduler : asapScheduler).schedule(work)
+    // `testScheduler.run()` has an `asapScheduler` of its own.
+    const isFlushed = scheduler !== asyncScheduler && isVirtual(this.#timed)
+    ;(isFlushed ? scheduler : asapScheduler).schedule(work)
   }
 
   wallClock(): number {
-    return wallClock(this.scheduler)
+    return wallClock(this.#timed)
   }
 
   warn(code: string, message: string): void {

@@ -56,11 +56,13 @@ export function compareClocks({
     if (bytes.length > MAX_DATAGRAM_BYTES) return
     const [, askedAt, time] = DATAGRAM.exec(new TextDecoder().decode(bytes)) ?? []
     if (time !== undefined) answers$.next({ from, askedAt: Number(askedAt), time: Number(time) })
-    else if (askedAt !== undefined) send(from, Number(askedAt), wallClock(scheduler))
+    else if (askedAt !== undefined) send(from, Number(askedAt), wallClock({ scheduler, tools }))
   })
   const poll = (voters: readonly string[]): Observable<number> => {
     const start = now()
-    const own: Leads = new Map(voters.includes(id) ? [[id, wallClock(scheduler) - start]] : [])
+    const own: Leads = new Map(
+      voters.includes(id) ? [[id, wallClock({ scheduler, tools }) - start]] : [],
+    )
     const asked$ = timer(0, ASK_INTERVAL, scheduler).pipe(
       mergeMap(() => {
         for (const voter of voters) if (voter !== id) send(voter, start)

@@ -79,9 +79,9 @@ export class ScheduleDriver {
     majority$: Observable<number>,
   ) {
     const { scheduler, tools } = node
-    this.#alarm = createAlarms(scheduler)
+    this.#alarm = createAlarms(node)
     this.#clock = new CheckedClock({
-      wall: () => wallClock(scheduler),
+      wall: () => wallClock(node),
       monotonic: () => scheduler.now(),
       majority$,
       warn: (message) => tools?.report('clock-outvoted', message),

@@ -53,7 +53,7 @@ export class Timekeeper {
     const restoredAt = tools?.restoredAt() ?? 0
     if (restoredAt > (this.#clock.wall ?? 0)) this.#restored = { restored: this.#clock.timers }
     const untilRestore = Math.max(0, restoredAt - wall)
-    const downtime = Math.min(wallClock(scheduler) - wall, untilRestore + MAX_DOWNTIME)
+    const downtime = Math.min(wallClock(this.node) - wall, untilRestore + MAX_DOWNTIME)
     this.#startOffset = now + downtime - scheduler.now()
     this.#schedule()
   }
@@ -90,7 +90,7 @@ export class Timekeeper {
   #tick(term: number): void {
     const { ticks, timers } = this.#clock
     this.#isTicking = true
-    const wall = wallClock(this.node.scheduler)
+    const wall = wallClock(this.node)
     this.#latestTick = {
       type: 'tick',
       now: this.#now(),

@@ -1,4 +1,5 @@
 import {
+  asyncScheduler,
   concatMap,
   debounceTime,
   defer,
@@ -115,9 +116,10 @@ export const reportHeap = (node: CoordinationNode): Observable<unknown> =>
     switchMap(() => submitUpgrade(node, SINCE.scheduleMemory).pipe(retryLater(node))),
   )
 
-/** A test in virtual time must do the same on every host. */
-function heapOf({ id, scheduler, members$ }: CoordinationNode): Command<'upgrade'>['heap'] {
-  const bytes = isVirtual(scheduler) ? Infinity : Math.floor(heapBytes())
+/** A test in virtual time must do the same on every host, but released marbles of `cluster()` have this command. */
+function heapOf(node: CoordinationNode): Command<'upgrade'>['heap'] {
+  const { id, scheduler, members$ } = node
+  const bytes = isVirtual(node) && scheduler !== asyncScheduler ? Infinity : Math.floor(heapBytes())
   let members: string[] = []
   ignoreError(members$)
     .subscribe(({ voters, learners }) => (members = [...voters, ...learners]))

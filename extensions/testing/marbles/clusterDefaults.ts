@@ -1,9 +1,11 @@
-import { VirtualTimeScheduler, type SchedulerLike } from 'rxjs'
+import type { SchedulerLike } from 'rxjs'
 import { latency } from '../../../adapters/transport/memory.ts'
 import { ConfigError } from '../../../lib/protocol/errors.ts'
 import type { NodeId } from '../../../lib/protocol/types.ts'
+import { timeOf } from '../../../lib/support/time.ts'
 import type { Machine } from '../../../lib/types/machine.ts'
 import type { ClusterOptions, SizedOptions } from '../clusterOptions.ts'
+import { VirtualClock } from '../simulation/time/virtualClock.ts'
 import { testSchedulerClock } from './testSchedulerClock.ts'
 
 const LETTERS = 'abcdefghijklmnopqrstuvwxyz'
@@ -17,10 +19,11 @@ export function clusterDefaults<S, C, R, Q, A>(
     throw new ConfigError('size', size, `a whole number from 1 to ${LETTERS.length}`)
   }
   const ids = [...LETTERS.slice(0, size)]
-  const clock = testSchedulerClock()
-  const scheduler = options.scheduler ?? clock
-  const isVirtual = scheduler instanceof VirtualTimeScheduler || scheduler === clock
-  const drawn = scheduler !== undefined && isVirtual ? timing(ids, scheduler, options.seed) : {}
+  const scheduler = options.scheduler ?? testSchedulerClock()
+  // Released tests with a `VirtualClock` have the timing of production.
+  const isDrawn =
+    scheduler && timeOf(scheduler) === 'virtual' && !(scheduler instanceof VirtualClock)
+  const drawn = isDrawn ? timing(ids, scheduler, options.seed) : {}
   return { machine: echo as unknown as Machine<S, C, R, Q, A>, ...drawn, ...options, ids }
 }
 

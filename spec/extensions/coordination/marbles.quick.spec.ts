@@ -1,9 +1,10 @@
 import { map, mergeMap, takeUntil, timer } from 'rxjs'
 import { TestScheduler, type RunHelpers } from 'rxjs/testing'
-import { combine } from 'rxraft'
-import { coordinate, coordination, type Coordinator } from 'rxraft/coordination'
+import { combine, type PartContext } from 'rxraft'
+import { coordinate, coordination, enqueue, type Coordinator } from 'rxraft/coordination'
+import { propose } from 'rxraft/operators'
 import { cluster, expectStream } from 'rxraft/testing'
-import { describe, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 
 /** A single server leads after 2 ms and commits at once, so the diagrams show the operators alone. */
 const draw = (test: (shop: Coordinator, helpers: RunHelpers) => void) => (): void =>
@@ -64,4 +65,23 @@ describe('in marble diagrams', () => {
       expectStream(second$).toBe('1s 1 999ms 2')
     }),
   )
+})
+
+it.each(['add', 'enqueue'])('the jobs of %s start beside an idle worker of cluster(3)', (way) => {
+  const app = {
+    initial: 0,
+    apply: (_: number, at: number, context: PartContext) => [0, enqueue(context, 'q', at)] as const,
+  }
+  const started: unknown[] = []
+  new TestScheduler(() => undefined).run(() => {
+    const servers = cluster(3, { machine: combine({ app, ...coordination }, { main: 'app' }) })
+    const node = servers.node('b')
+    const queue = coordinate(node).queue('q')
+    queue.work(({ value }) => void started.push(value)).subscribe()
+    const value$ = timer(60, 30).pipe(takeUntil(timer(130)))
+    if (way === 'add') value$.subscribe((value) => void queue.add(value))
+    else value$.pipe(propose(node, { forward: true })).subscribe()
+    servers.connect(timer(150))
+  })
+  expect(started).toEqual([0, 1, 2])
 })
