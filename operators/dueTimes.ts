@@ -42,10 +42,10 @@ export function acrossTerms<T>(
   lead: (time$: Observable<DueTime>) => Observable<T>,
 ): Observable<T> {
   return new Observable((subscriber) => {
-    const source$ = forManyReaders(times)
+    const given$ = forManyReaders(times)
     const heard$ = new ReplaySubject<Heard>(1)
     subscriber.add(
-      withInitials(source$)
+      withInitials(given$)
         .pipe(retry({ delay: () => timer(RETRY_MS, scheduler) }))
         .subscribe(heard$),
     )
@@ -59,7 +59,7 @@ export function acrossTerms<T>(
           ),
         ),
       )
-    const time$ = withInitials(source$).pipe(
+    const time$ = withInitials(given$).pipe(
       connect((own$) => merge(missed(own$), own$.pipe(map(({ time }) => time)))),
     )
     return lead(time$).subscribe(subscriber)
@@ -77,9 +77,9 @@ function forManyReaders(times: ObservableInput<DueTime>): Observable<DueTime> {
   )
 }
 
-const withInitials = (source$: Observable<DueTime>): Observable<Heard> =>
+const withInitials = (given$: Observable<DueTime>): Observable<Heard> =>
   new Observable((subscriber) => {
     let isInitial = true
-    source$.pipe(map((time) => ({ time, isInitial }))).subscribe(subscriber)
+    given$.pipe(map((time) => ({ time, isInitial }))).subscribe(subscriber)
     isInitial = false
   })
