@@ -23,20 +23,22 @@ export const CORRECTIONS: Partial<Record<Release, readonly Change[]>> = {
       excuse: is.verdictBecomes('passes'),
     },
     {
-      name: 'a test fails if no cluster gets its `hot()` fault',
-      concerns: ({ claim }) => claim?.flaw === 'unused crash$',
-      excuse: is.verdictBecomes('fails'),
-    },
-    {
-      name: 'a cluster runs on if a diagram outlasts its end, so that a false one fails',
-      concerns: ({ claim }) => claim?.flaw === 'early end',
-      excuse: is.outlasting,
-    },
-    {
       name: 'a leader that lives says so in the log, so that no consumer crawls after it',
       concerns: ({ cluster, steps }) =>
         cluster === 'productionCluster' && steps.some((step) => step.do === 'consume'),
       excuse: is.comparedUntil(laterStepDown),
+    },
+  ],
+  '0.8': [
+    {
+      name: 'a `hot()` without a subscriber fails no test',
+      concerns: ({ claim }) => claim?.flaw === 'unused crash$',
+      excuse: is.verdictBecomes('passes'),
+    },
+    {
+      name: 'without `behavesLike`, a cluster stops at its end, also if a diagram outlasts that',
+      concerns: ({ claim }) => claim?.flaw === 'early end',
+      excuse: is.outlasting,
     },
   ],
 }

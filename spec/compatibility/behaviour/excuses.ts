@@ -26,9 +26,9 @@ export const verdictBecomes =
   (verdict: 'passes' | 'fails'): Excuse =>
   (old, next) => [next.at(-1)?.event === verdict ? old.with(-1, next.at(-1)!) : old, next]
 
-/** Compares the frames before the end, and accepts a test that fails only in the new release. */
+/** Compares the frames before the end, and accepts a test that passes only in the new release. */
 export const outlasting: Excuse = (old, next, program) =>
-  verdictBecomes('fails')(...comparedUntil(() => program.end)(old, next, program), program)
+  verdictBecomes('passes')(...comparedUntil(() => program.end)(old, next, program), program)
 
 /** The same trace, in which no selector is stale. */
 export const withFreshSelectors = (trace: Trace): Trace =>

@@ -1,4 +1,4 @@
-import { BehaviorSubject, filter } from 'rxjs'
+import { BehaviorSubject, filter, type SchedulerLike } from 'rxjs'
 import { combine } from 'rxraft'
 import { coordinate, coordination, type Queue, type When } from 'rxraft/coordination'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
@@ -293,11 +293,19 @@ describe('a stored schedule on servers with their own wall clocks', () => {
       .mockImplementation(() => START + clock.now() + (reader === 'a' ? error : 0))
     onTestFinished(() => (servers.stop(), spy.mockRestore()))
     for (const [i, id] of [...ids].entries()) {
-      // Coordination asks a scheduler whether it is virtual, right before it reads the wall clock.
-      const scheduler = new Proxy(
-        { now: () => clock.now(), schedule: clock.schedule.bind(clock) },
-        { has: (target, key) => ((reader = id), key in target) },
-      )
+      // The server that reads the wall clock is the last that has used its scheduler.
+      const scheduler: SchedulerLike = {
+        now: () => ((reader = id), clock.now()),
+        schedule: (work, delay, state) =>
+          clock.schedule(
+            function (given) {
+              reader = id
+              work.call(this, given as never)
+            },
+            delay,
+            state,
+          ),
+      }
       const machine = combine(coordination) as never
       coordinate(
         servers.restart(id, { members: [...ids], machine, scheduler, full$, random: () => i / 3 }),
