@@ -30,10 +30,8 @@ export class Life {
 
   constructor(
     readonly caller: Caller,
-    facts: Facts,
+    private readonly facts: Facts,
     codec: Codec<unknown>,
-    /** Only that codec knows how to copy a command. */
-    private readonly hasOwnCodec: boolean,
   ) {
     this.#commands = forNewCommands(codec)
     const recode = (command: unknown) => codec.decode(new Uint8Array(codec.encode(command)))
@@ -76,7 +74,7 @@ export class Life {
   /** Each command passes here on its way to the node. Throws the error of the codec. */
   encode(command: unknown, encoded?: Uint8Array): SentCommand {
     const bytes = encoded ?? this.#commands.encode(command)
-    const sent = encoded || this.hasOwnCodec ? bytes : withOriginal(bytes, command)
+    const sent = this.facts.needsOriginals && !encoded ? withOriginal(bytes, command) : bytes
     if (this.#proposing$.observed) this.#proposing$.next(command)
     return sent
   }

@@ -5,6 +5,7 @@ import { boundaryOf } from '../../../lib/boundary/boundary.ts'
 import type { Codec } from '../../../lib/codec.ts'
 import { decodeRequest } from '../../../lib/codec/decode.ts'
 import { withinHeap } from '../../../lib/codec/heap.ts'
+import type { Ruled } from '../../../lib/support/commandRules.ts'
 import type { ClientCounts, RefusalReason } from '../../../lib/types/toolTypes.ts'
 import type { MetricsOptions } from '../../../node/metrics/metrics.ts'
 import { leaderChanges } from '../../../operators/leaderChanges.ts'
@@ -12,7 +13,7 @@ import { clockReaches, hasChanged } from '../../../operators/proposeWhenDue.ts'
 import { logApplied } from '../../../operators/whileLeader.ts'
 import type { ReplicaEvent } from '../../replica/rules/state.ts'
 import type { Callee } from '../link/callee.ts'
-import { commandOf, type SentCommand } from '../link/commands.ts'
+import { commandOf, mayHaveSchemas, type SentCommand } from '../link/commands.ts'
 import { recoder, type Facts, type Setup } from '../link/shapes.ts'
 import { callsOf, type AnyReplica } from './calls.ts'
 import { lifeOf, pulses } from './life.ts'
@@ -24,6 +25,7 @@ import { Turns } from './turns.ts'
 /** What the thread has beside its replica. */
 export interface Host extends Pick<Setup, 'hangTimeout'> {
   readonly options: {
+    readonly machine?: object
     readonly codec?: Codec<never> | Codec<unknown>
     readonly sameHost?: boolean | undefined
     readonly heartbeat?: number
@@ -60,6 +62,7 @@ export function serve(replica: AnyReplica, callee: Callee, host: Host): void {
     heartbeat: options.heartbeat ?? DEFAULT_HEARTBEAT,
     timeouts: boundary.timing.timeouts!,
     maxCommandBytes: tools.maxCommandBytes,
+    needsOriginals: !options.codec && mayHaveSchemas((options.machine as Ruled)?.commandRules),
   }
   let isResumed = false
   callee.root = {

@@ -22,6 +22,8 @@ export interface Facts {
   readonly heartbeat: Millis
   readonly timeouts: Readonly<Record<'propose' | 'query', Millis>>
   readonly maxCommandBytes: number
+  /** Whether a schema needs more of a command than its bytes. Only a codec of the application knows how to copy its commands. */
+  readonly needsOriginals: boolean
 }
 
 /** An event of a stream whose handler runs in the application. That ends each turn with `settle`. */

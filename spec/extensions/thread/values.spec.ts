@@ -180,6 +180,7 @@ const machine = defineMachine({
       schema: z.object({
         account: z.object({ tenant: z.string().optional() }),
         id: z.string().optional(),
+        key: z.instanceof(Buffer).transform(hex).optional(),
       }),
       apply: (n, command) => [n, command],
     },
@@ -196,7 +197,7 @@ type Node = NodeOf<typeof machine>
 let handle: Node
 beforeAll(async () => {
   const replica = await replicaInMemory({ machine, directory: '', log: false } as never)
-  handle = handleOf(replica).node as unknown as Node
+  handle = handleOf(replica, { machine }).node as unknown as Node
 })
 afterAll(() => handle.stop())
 
@@ -270,6 +271,10 @@ describe.each(['apply', 'propose', 'submit'])('the schema of a command of %s', (
   it('gets a getter, or fails and names it', async () => {
     await expect(open({ account: account() })).rejects.toThrow('command.account.tenant')
     expect(await open({ account: model() })).toMatchObject({ account: { tenant: 'bob' } })
+  })
+
+  it('gets a Buffer', async () => {
+    expect(await open({ account: {}, key: Buffer.of(255) })).toMatchObject({ key: 'ff' })
   })
 
   it('gets the text that the log has for an object', async () => {

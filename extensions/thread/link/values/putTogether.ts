@@ -18,20 +18,12 @@ export function putTogether([root, patches, specials]: Parts, errors: Errors): u
   }
   for (const patch of patches) setClass(patch, errors)
   for (const { target, properties, hasSpecialMembers, unnamed } of patches) {
-    for (const [key, part, enumerable] of properties) {
-      const get = lost.get(part)
-      const content = get
-        ? { get, set: settable(valueOf(key)) }
-        : { value: valueOf(part), writable: true }
-      const isFixed =
-        Object.getOwnPropertyDescriptor(target, valueOf(key) as string)?.configurable === false
-      if (isFixed) Reflect.set(target, key as string, content.value)
-      else
-        Object.defineProperty(target, valueOf(key) as string, {
-          ...content,
-          enumerable,
-          configurable: true,
-        })
+    for (const [sentKey, part, enumerable] of properties) {
+      const [key, get] = [valueOf(sentKey) as PropertyKey, lost.get(part)]
+      const content = get ? { get, set: settable(key) } : { value: valueOf(part), writable: true }
+      // The `lastIndex` of a pattern can only be set.
+      if (!Reflect.defineProperty(target, key, { ...content, enumerable, configurable: true }))
+        Reflect.set(target, key, content.value)
     }
     if (hasSpecialMembers) replaceMembers(target, (it) => (made.has(it) ? made.get(it) : it))
     if (unnamed) guard(target, unnamed)
@@ -47,10 +39,10 @@ const cannotLeave = (path: string, what: string) =>
   failing(path, `${what} cannot leave its thread: use plain data`)
 
 /** The receiver may overwrite what it cannot read. */
-const settable = (key: unknown) =>
+const settable = (key: PropertyKey) =>
   function (this: object, value: unknown): void {
     const traits = { enumerable: true, writable: true, configurable: true }
-    Object.defineProperty(this, key as string, { value, ...traits })
+    Object.defineProperty(this, key, { value, ...traits })
   }
 
 function standInFor(special: Special, valueOf: (part: unknown) => unknown): unknown {

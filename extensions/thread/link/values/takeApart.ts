@@ -4,22 +4,12 @@ import { NotReplicable } from '../../../../lib/codec/errors.ts'
 import { messageOf } from '../../../../lib/protocol/errors.ts'
 import { isTable } from '../../../../lib/protocol/support/tableMark.ts'
 import { isInstance, isPlainObject, prototypeOf } from '../../../../lib/protocol/support/values.ts'
-import { isReplay, withReplays } from '../../../../lib/results/iterators.ts'
 import { isIterator, isObject } from '../../../../lib/results/search.ts'
 import { classesOf } from '../errors.ts'
+import { define, emptyCopyOf, isContainer, itemsOf } from './copies.ts'
 import { inheritedMembers, isCarried, ownMembers, type Key, type Members } from './members.ts'
 import type { Parts, Patch, Rules, Special } from './parts.ts'
-
-/** Where a part stands. */
-interface Place {
-  readonly parent?: Place
-  readonly key: Key
-  readonly depth: number
-  /** Whether JSON would leave it out. Such a part may lead anywhere, as to a socket, so only its use can fail. */
-  readonly isHidden: boolean
-  /** The getters on the way to it. Each may return a new object with the same getters. */
-  readonly getters: number
-}
+import { inside, pathOf, refuse, type Place } from './place.ts'
 
 const MAX_GETTERS = 2
 
@@ -38,6 +28,9 @@ const CONVERSIONS = new Map<Key, readonly string[]>([
 
 /** Node.js itself reads these getters. */
 const HARMLESS = new Set<Key>(['name', 'message', 'stack'])
+
+/** Stands for an inherited field that the copy gets as its own. */
+const INHERITED: PropertyDescriptor = { get: () => undefined }
 
 export const takeApart = (value: unknown, rules: Rules): Parts => new Taker(rules).take(value)
 
@@ -129,7 +122,7 @@ class Taker {
     if (types.isProxy(value) && !Array.isArray(value)) this.#unnamed(copy, place).isProxy = true
     if (isInstance(value, Error)) {
       this.#patch(copy).classes = classesOf(value)
-      for (const key of ['name', 'message']) if (!own.has(key)) own.set(key, { get: () => '' })
+      for (const key of ['name', 'message']) if (!own.has(key)) own.set(key, INHERITED)
     }
     const isShown = (isPlainObject(copy) && json === value) || Array.isArray(copy)
     if (hasJson)
@@ -144,7 +137,7 @@ class Taker {
       for (const [key, member] of type?.members ?? []) {
         const at = inside(place, key, true)
         if (member.get && !own.has(key) && this.#mayGet(value, at, json))
-          this.#member(value, copy, key, { get: () => '' }, at, json)
+          this.#member(value, copy, key, INHERITED, at, json)
       }
     })
     return copy
@@ -257,61 +250,4 @@ class Taker {
       this.#later(at, () => add(key, Object.fromEntries(hints.map((it) => [it, resultOf(it)]))))
     }
   }
-}
-
-const inside = (parent: Place, key: Key, isHidden = false): Place => ({
-  parent,
-  key,
-  depth: parent.depth + 1,
-  isHidden: isHidden || parent.isHidden,
-  getters: parent.getters,
-})
-
-/** It leaves indexes out, because the objects of a list share their class, and so its errors. */
-function pathOf(place: Place): string {
-  let path = ''
-  for (let at = place; ; at = at.parent) {
-    const { key } = at
-    if (at.parent === undefined) return String(key) + path
-    if (typeof key === 'symbol') path = `[${String(key)}]${path}`
-    else if (!/^\d+$/.test(key)) path = `.${key}${path}`
-  }
-}
-
-function refuse(place: Place, what: string): never {
-  throw new NotReplicable(pathOf(place), `${what} cannot leave its thread: use plain data`)
-}
-
-function define(copy: object, key: string, value: unknown): void {
-  if (key !== '__proto__') return void Reflect.set(copy, key, value)
-  Object.defineProperty(copy, key, { value, enumerable: true, writable: true, configurable: true })
-}
-
-const isContainer = (value: object): boolean =>
-  ArrayBuffer.isView(value) ||
-  [Array, Map, Set, Date, ArrayBuffer].some((type) => isInstance<object>(value, type))
-
-function emptyCopyOf(value: object, hasJson: boolean, place: Place): object {
-  if (Array.isArray(value)) return new Array<unknown>(value.length)
-  if (ArrayBuffer.isView(value) || isInstance(value, ArrayBuffer)) return value
-  if (isInstance(value, Map)) return new Map()
-  if (isInstance(value, Set)) return new Set()
-  if (isInstance(value, Date)) return new Date(Date.prototype.getTime.call(value))
-  if (isInstance(value, RegExp)) return new RegExp(value)
-  if (isInstance(value, Error)) return new Error()
-  // The content of some objects is not in their fields, as that of a promise.
-  const tag = Object.prototype.toString.call(value).slice('[object '.length, -1)
-  const hasFields = Object.keys(value).length > 0 && !isInstance(value, String)
-  if (tag !== 'Object' && !hasFields && !hasJson && !isPlainObject(value))
-    refuse(place, `an object of the class ${tag}`)
-  return prototypeOf(value) === null ? (Object.create(null) as object) : {}
-}
-
-/** An iterator gives its items once, but a result can cross for its caller and for each stream. */
-const replays = new WeakMap<object, object>()
-
-function itemsOf(iterator: object, place: Place): readonly unknown[] {
-  if (!replays.has(iterator)) replays.set(iterator, withReplays(iterator) as object)
-  const replay = replays.get(iterator)!
-  return isReplay(replay) ? replay.toJSON() : refuse(place, 'an async iterator')
 }
