@@ -9,6 +9,7 @@ export const FOLDER = 'data/release'
 const GROUPS = Object.entries({
   'stream-sweep': /^spec\/sweep\/.*\.release\.spec\.ts$/,
   'deploy-sweep': /^spec\/deploys\/.*\.release\.spec\.ts$/,
+  'own-specs': /^spec\/release\/ownSpecs\.alone\.spec\.ts$/,
   alone: /^spec\/release\/.*\.alone\.spec\.ts$/,
   installs: /^spec\/release\/.*\.spec\.ts$/,
   processes: /\.release\.spec\.ts$/,
