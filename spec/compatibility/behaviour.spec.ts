@@ -1,7 +1,13 @@
-import { fileURLToPath, pathToFileURL } from 'node:url'
-import { describe, expect, it } from 'vitest'
-import { LAST_RELEASE, released, type Release } from '../../tools/rig/released.ts'
+import { mkdtempSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { afterAll, describe, expect, it } from 'vitest'
+import { LAST_RELEASE, type Release } from '../../tools/rig/released.ts'
+import { importWithDriver } from '../e2e/oldSqlite.ts'
 import { RELEASE, releaseUnless } from '../support/releaseTier.ts'
+import { removeDirectory } from '../support/removeDirectory.ts'
+import { BREAKS_OF_08, runsOn07 } from './behaviour/breaksOf08.ts'
 import { BREAKS, OTHER_CHANGES } from './behaviour/changesOf07.ts'
 import { compare, differenceOf, runBoth, type Change, type Releases } from './behaviour/compare.ts'
 import { CORRECTIONS } from './behaviour/corrections.ts'
@@ -9,29 +15,39 @@ import { generate } from './behaviour/generate.ts'
 import * as today from './behaviour/library.ts'
 import type { Library } from './behaviour/machine.ts'
 import type { Program } from './behaviour/program.ts'
+import { generateServices } from './behaviour/services/generate.ts'
 
 const LIBRARY = fileURLToPath(new URL('behaviour/library.ts', import.meta.url))
 const [IN_SAMPLE, IN_RELEASE] = [25, 400]
+const [SERVICES_IN_SAMPLE, SERVICES_IN_RELEASE] = [8, 200]
 
 const seedsFrom = (first: number, length: number) => Array.from({ length }, (_, i) => first + i)
 
-const ON_A = { on: 'a', part: 'shop' } as const
-
-/** Few seeds keep a consumer's commits waiting through two transfers. */
-const DEPLOY: Program = {
-  ...{ time: 'promises', cluster: 'productionCluster', size: 3, machine: 'reducer', end: 3_000 },
-  options: { forward: true },
+/** Few seeds end a job while its worker is offline, and then log in again. */
+const REPORT_WAITS: Program = {
+  ...{ time: 'promises', cluster: 'productionCluster', size: 3, machine: 'jobs', end: 15_000 },
+  ...{ proof: 'cookie', options: { forward: true } },
   steps: [
-    { at: 0, ...ON_A, do: 'consume', after: 0, results: false, failsFor: 2_000, takes: 0 },
-    { at: 700, ...ON_A, do: 'write', via: 'apply', commands: [0, 1, 2] },
-    { at: 900, ...ON_A, do: 'operate', via: 'transfer' },
-    { at: 1_200, ...ON_A, on: 'b', do: 'operate', via: 'transfer' },
-    { at: 1_500, ...ON_A, do: 'write', via: 'propose', commands: [0] },
+    { at: 1_000, do: 'work', on: 'page', concurrency: 1, takes: 100 },
+    { at: 2_000, do: 'addJobs', on: 'b', via: 'add', failures: [0] },
+    { at: 2_050, do: 'offline' },
+    { at: 2_700, do: 'reconnect' },
+    { at: 2_700, do: 'online' },
   ],
 }
 
-const libraryOf = async (release: Release) =>
-  (await import(pathToFileURL(await released(LIBRARY, release)).href)) as Library
+const folder = mkdtempSync(join(tmpdir(), 'rxraft-behaviour-'))
+afterAll(() => removeDirectory(folder))
+
+const libraries = new Map<Release, Library>()
+
+async function libraryOf(release: Release): Promise<Library> {
+  if (!libraries.has(release)) {
+    const path = join(mkdtempSync(join(folder, release)), 'library.mjs')
+    libraries.set(release, await importWithDriver<Library>(LIBRARY, release, path))
+  }
+  return libraries.get(release)!
+}
 
 /** Returns the first program that differs by this change, and by no other. */
 async function findNeedOf(
@@ -52,15 +68,36 @@ describe(`this tree and ${LAST_RELEASE}`, async () => {
   const releases = { old: await libraryOf(LAST_RELEASE), next: today }
   const corrections = CORRECTIONS[LAST_RELEASE] ?? []
 
-  for (const [i, seed] of seedsFrom(Number(process.env.SEED ?? 1), IN_RELEASE).entries())
-    it(`behave alike in the program of seed ${seed}`, releaseUnless(i < IN_SAMPLE), async () => {
-      const report = await compare(releases, generate(seed), corrections)
-      if (report !== undefined) expect.fail(`SEED=${seed} differs from ${LAST_RELEASE}:\n${report}`)
-    })
+  for (const [kind, programOf, inSample, inRelease] of [
+    ['program', generate, IN_SAMPLE, IN_RELEASE],
+    ['program with jobs', generateServices, SERVICES_IN_SAMPLE, SERVICES_IN_RELEASE],
+  ] as const)
+    for (const [i, seed] of seedsFrom(Number(process.env.SEED ?? 1), inRelease).entries())
+      it(`behave alike in the ${kind} of seed ${seed}`, releaseUnless(i < inSample), async () => {
+        const report = await compare(releases, programOf(seed), corrections)
+        if (report !== undefined)
+          expect.fail(`SEED=${seed} differs from ${LAST_RELEASE}:\n${report}`)
+      })
 
   it.for(corrections)('still differ by the correction: $name', RELEASE, async (correction) => {
-    const programs = [DEPLOY, ...seedsFrom(1, IN_RELEASE).map(generate)]
+    const programs = [
+      REPORT_WAITS,
+      ...seedsFrom(1, SERVICES_IN_RELEASE).map(generateServices),
+      ...seedsFrom(1, IN_RELEASE).map(generate),
+    ]
     expect(await findNeedOf(correction, corrections, releases, programs)).toBeDefined()
+  })
+})
+
+describe('0.8 and 0.7', () => {
+  const programs = seedsFrom(1, SERVICES_IN_RELEASE).map(generateServices).filter(runsOn07)
+
+  it.for(BREAKS_OF_08)('the programs with jobs find that $name', RELEASE, async (broken) => {
+    const releases = { old: await libraryOf('0.7'), next: await libraryOf('0.8') }
+    let isFound = false
+    for (const program of programs.filter(broken.concerns))
+      isFound ||= broken.shows(...(await runBoth(releases, program)))
+    expect(isFound).toBe(true)
   })
 })
 

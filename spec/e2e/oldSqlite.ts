@@ -6,8 +6,11 @@ import { released, type Release } from '../../tools/rig/released.ts'
 import type * as present from './sqliteLibrary.ts'
 
 /** Imports a program with an earlier release. The bundle looks for its driver beside itself. */
-export async function importWithDriver<T>(program: string, release: Release): Promise<T> {
-  const path = `${temporaryPath()}.mjs`
+export async function importWithDriver<T>(
+  program: string,
+  release: Release,
+  path = `${temporaryPath()}.mjs`,
+): Promise<T> {
   copyFileSync(await released(program, release), path)
   symlinkSync(resolve('node_modules'), join(dirname(path), 'node_modules'), 'junction')
   return (await import(pathToFileURL(path).href)) as T

@@ -6,7 +6,11 @@ import { scheduleOn } from '../../../extensions/testing/simulation/time/schedule
 /** Virtual time for code with promises: they settle after each timer, as in Node.js. Work can take time too. */
 export class Clock implements SchedulerLike {
   readonly #heap = new EventHeap()
+  readonly #held = new Set<Promise<unknown>>()
   #now = 0
+
+  /** With a second turn of the event loop after each timer, what a promise leaves to `setImmediate` takes no time either. */
+  constructor(private readonly turns = 1) {}
 
   now(): number {
     return this.#now
@@ -15,6 +19,12 @@ export class Clock implements SchedulerLike {
   /** Views run in slices by this clock, so their slices are the same in each run. */
   spend(ms: number): void {
     this.#now += ms
+  }
+
+  /** No virtual time passes until this work in real time has ended. */
+  waitFor(work: Promise<unknown>): void {
+    const ended: Promise<unknown> = Promise.allSettled([work]).then(() => this.#held.delete(ended))
+    this.#held.add(ended)
   }
 
   after(delay: number, run: () => void): Task {
@@ -34,10 +44,17 @@ export class Clock implements SchedulerLike {
   }
 
   async runUntil(end: number): Promise<void> {
-    for (await nextTurn(); (this.#heap.first?.at ?? Infinity) <= end; await nextTurn()) {
+    for (await this.#settle(); (this.#heap.first?.at ?? Infinity) <= end; await this.#settle()) {
       const task = this.#heap.shift()!
       this.#now = Math.max(this.#now, task.at)
       task.run()
     }
+  }
+
+  async #settle(): Promise<void> {
+    do {
+      if (this.#held.size > 0) await Promise.all(this.#held)
+      for (let turn = 0; turn < this.turns; turn++) await nextTurn()
+    } while (this.#held.size > 0)
   }
 }

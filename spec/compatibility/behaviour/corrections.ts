@@ -1,58 +1,84 @@
 import type { Release } from '../../../tools/rig/released.ts'
 import type { Change } from './compare.ts'
-import * as is from './excuses.ts'
-import type { Program, Trace } from './program.ts'
+import { outlasting, verdictBecomes } from './excuses.ts'
+import * as is from './services/excuses.ts'
 
 /** The wrong results of a release that this tree corrects. Each has a line in the changelog. */
 export const CORRECTIONS: Partial<Record<Release, readonly Change[]>> = {
-  '0.7': [
-    {
-      name: 'no selector is stale when a call has its result',
-      concerns: is.hasOver100Selectors,
-      excuse: (old, next) => [is.withFreshSelectors(old), next],
-    },
-    {
-      name: 'a query that reads the clock runs after the command of another part',
-      concerns: is.mayMissOtherPart,
-      excuse: is.ignoring(is.isDayOfQuery),
-    },
-    {
-      name: 'a true test passes with a redundant marble',
-      concerns: (program) =>
-        is.hasRedundantMarble(program) && program.claim?.flaw !== 'wrong column',
-      excuse: is.verdictBecomes('passes'),
-    },
-    {
-      name: 'a leader that lives says so in the log, so that no consumer crawls after it',
-      concerns: ({ cluster, steps }) =>
-        cluster === 'productionCluster' && steps.some((step) => step.do === 'consume'),
-      excuse: is.comparedUntil(laterStepDown),
-    },
-  ],
   '0.8': [
     {
+      name: 'a command fails without effect if its user may have changed',
+      concerns: ({ steps }) => steps.some((step) => step.do === 'login'),
+      excuse: is.withoutNotes(
+        (old, next, program) =>
+          old.event === 'runs as' && is.hasNoEffect(next) && is.mayChangeUser(old.step!, program),
+      ),
+    },
+    {
+      name: 'a command that waits offline outlasts `reconnect()` if a JWT proves its user',
+      concerns: ({ proof, steps }) =>
+        proof?.endsWith('JWT') === true && steps.some((step) => step.do === 'reconnect'),
+      excuse: is.withoutNotes(
+        (old, next, program) =>
+          is.hasNoEffect(old) && next.event === 'runs as' && !is.mayChangeUser(old.step!, program),
+      ),
+    },
+    {
+      name: 'a refusal is quick, also with freshly signed tokens',
+      concerns: ({ proof, steps }) => proof === 'fresh JWT' && steps.some(is.isForbidden),
+      excuse: is.noLonger(({ step, event }) => event === 'is slow' && step?.do !== 'addJobs'),
+    },
+    {
+      name: '`reconnect()` ends no worker, so its jobs do not run again',
+      concerns: ({ steps }) => steps.some((step) => step.do === 'reconnect'),
+      excuse: is.workerGoesOn,
+    },
+    {
+      name: 'a blocked producer keeps no job from idle workers out of turn',
+      concerns: ({ steps }) => steps.some((step) => step.do === 'blocked'),
+      excuse: is.noLonger(({ step, event }) => event === 'is slow' && step?.do === 'addJobs'),
+    },
+    {
+      name: 'a worker that is subscribed to late causes no warning',
+      concerns: ({ steps }) => steps.some((step) => step.do === 'work' && step.after !== undefined),
+      excuse: is.noLonger(({ item }) => item === 'never-subscribed'),
+    },
+    {
+      name: 'jobs do not stall in a marble test whose worker is on the server that enqueues',
+      concerns: is.enqueuesBesideWorker,
+      excuse: is.jobsGoOn,
+    },
+    {
+      name: '`whileLeader` outlasts a transfer if its work calls `node.propose`',
+      concerns: ({ steps }) =>
+        steps.some((step) => step.do === 'lead' && step.via === 'node.propose'),
+      excuse: is.leadingGoesOn,
+    },
+    {
+      name: '`proposeWhenDue` keeps the time of a shared source for the next leader',
+      concerns: ({ steps }) =>
+        steps.some((step) => step.do === 'expire' && step.source === 'shared select'),
+      excuse: (old, next) => [
+        old,
+        old.some(is.isSweep) ? next : next.filter((it) => !is.isSweep(it)),
+      ],
+    },
+    {
+      name: '`proposeWhenDue` does not slow down while its commands make progress',
+      concerns: ({ steps }) => steps.some((step) => step.do === 'expire' && step.rows > 2),
+      excuse: is.sweepsComeEarlier,
+    },
+    {
       name: 'a `hot()` without a subscriber fails no test',
-      concerns: ({ claim }) => claim?.flaw === 'unused crash$',
-      excuse: is.verdictBecomes('passes'),
+      concerns: ({ claim, steps }) =>
+        claim?.flaw === 'unused crash$' ||
+        steps.some((step) => step.do === 'lead' && step.via === 'click a'),
+      excuse: verdictBecomes('passes'),
     },
     {
       name: 'without `behavesLike`, a cluster stops at its end, also if a diagram outlasts that',
       concerns: ({ claim }) => claim?.flaw === 'early end',
-      excuse: is.outlasting,
+      excuse: outlasting,
     },
   ],
-}
-
-/** The first frame in which a later leader than the first ends its term, or begins to stop, without a crash. */
-function laterStepDown(old: Trace, { steps }: Program): number {
-  const changes = old.filter(({ item }) => item === 'leaders$')
-  const frames = changes.slice(1).flatMap(({ frame, value }, i) => {
-    const former = [...String(changes[i]!.value)].find((id) => !String(value).includes(id))
-    const isFirstLeader = changes.slice(0, i + 1).filter((it) => it.value !== '').length <= 1
-    const own = steps.filter((step) => 'on' in step && step.on === former && step.at <= frame)
-    if (own.some((step) => step.do === 'crash' && step.at === frame)) return []
-    const stop = own.find((step) => step.do === 'operate' && step.via === 'stop')
-    return former === undefined || isFirstLeader ? [] : [stop?.at ?? frame]
-  })
-  return Math.min(...frames)
 }

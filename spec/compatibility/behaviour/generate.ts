@@ -1,21 +1,8 @@
-import { seeded } from '../../../extensions/testing/seeded.ts'
+import { diceOf, type Dice } from './dice.ts'
 import { idsOf, isCombined, KEYS } from './program.ts'
 import type { Call, Claim, Fault, Options, Program, Read, Step, Views, Write } from './program.ts'
 
 type Setup = Pick<Program, 'time' | 'cluster' | 'size' | 'machine' | 'options'>
-type Dice = ReturnType<typeof diceOf>
-
-function diceOf(seed: number) {
-  const random = seeded(Math.imul(seed, 0x9e3779b1))
-  const below = (limit: number): number => Math.floor(random() * limit)
-  return {
-    below,
-    chance: (share: number): boolean => random() < share,
-    pick: <const T extends readonly unknown[]>(...values: T): T[number] =>
-      values[below(values.length)],
-    some: <T>(most: number, make: () => T): T[] => Array.from({ length: 1 + below(most) }, make),
-  }
-}
 
 /** After so long without a call, every view has caught up, also one that may wait for a second. */
 const QUIET_MS = 2_000

@@ -2,6 +2,10 @@
 export * as rx from 'rxjs'
 export { TestScheduler } from 'rxjs/testing'
 export { combine, defineMachine, partsOf } from 'rxraft'
+export { connect } from 'rxraft/client'
+export { serveWebSockets, tokenOf } from 'rxraft/client/websocket'
+export * as jobs from 'rxraft/coordination'
+export { sqlite } from 'rxraft/machine/sqlite'
 export * as operators from 'rxraft/operators'
 export { rowsOf, Table } from 'rxraft/table'
 export {

@@ -1,5 +1,7 @@
 // A program is plain data, so that each release can run it, and a failure can shrink and print it.
 
+import type { Proof, ServiceStep } from './services/steps.ts'
+
 export type Part = 'shop' | 'blog'
 
 /** Views and commands have keys below this number. */
@@ -14,8 +16,13 @@ export interface Program {
   readonly time: 'promises' | 'busy' | 'marbles'
   readonly cluster: 'cluster' | 'productionCluster'
   readonly size: number
-  /** The last two have both parts. The others have only the shop. */
-  readonly machine: 'reducer' | 'defineMachine' | 'combine' | 'combine with main'
+  /** The first two have only the shop, and the next two both parts. Those with jobs take the steps in `services`. */
+  readonly machine:
+    'reducer' | 'defineMachine' | 'combine' | 'combine with main' | 'jobs' | 'jobs in SQLite'
+  /** Gives the program a page. Its lines then have no frames. */
+  readonly proof?: Proof
+  /** The servers whose addresses the page has. Default: all. */
+  readonly known?: readonly string[]
   readonly options: Options
   readonly steps: readonly Step[]
   readonly end: number
@@ -23,6 +30,7 @@ export interface Program {
 }
 
 export interface Options {
+  readonly behavesLike?: '0.8'
   readonly pureQueries?: boolean
   readonly forward?: boolean
   readonly leaseReads?: boolean
@@ -40,7 +48,9 @@ export interface Claim {
   readonly flaw?: 'wrong column' | 'unused crash$' | 'early end'
 }
 
-export type Step = { readonly at: number } & (Call | Fault | { readonly do: 'nextDay' })
+export type Step = { readonly at: number } & (
+  Call | Fault | ServiceStep | { readonly do: 'nextDay' }
+)
 
 export type Call = {
   readonly on: string
@@ -104,10 +114,16 @@ export interface Operate {
   readonly via: 'transfer' | 'snapshot' | 'readIndex' | 'stop'
 }
 
+const FAULTS = ['crash', 'restart', 'isolate', 'heal', 'cut', 'mend', 'slowDisk'] as const
+
 export interface Fault {
-  readonly do: 'crash' | 'restart' | 'isolate' | 'heal' | 'cut' | 'mend' | 'slowDisk'
+  readonly do: (typeof FAULTS)[number]
   readonly on: string
 }
+
+export const isFault = (step: Step): boolean => FAULTS.some((it) => it === step.do)
+
+export const hasJobs = ({ machine }: Program): boolean => machine.startsWith('jobs')
 
 export const idsOf = (size: number): string[] => [...'abcde'.slice(0, size)]
 

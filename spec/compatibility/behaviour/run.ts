@@ -1,11 +1,13 @@
-import type { SchedulerLike } from 'rxjs'
+import type { Observable, SchedulerLike } from 'rxjs'
 import type { ClusterWith } from 'rxraft/testing'
+import { vi } from 'vitest'
 import { perform } from './calls.ts'
 import { Clock } from './clock.ts'
 import { faultsOf } from './faults.ts'
 import { machineOf, MAX_COMMAND_BYTES, type Library, type Node } from './machine.ts'
-import { idsOf, type Claim, type Program, type Trace } from './program.ts'
+import { hasJobs, idsOf, type Claim, type Program, type Trace } from './program.ts'
 import { Recorder } from './recorder.ts'
+import { byStepAndItem, prepareServices } from './services/prepare.ts'
 import { OpenViews } from './views.ts'
 
 /** In a `busy` program, a slice of 4 ms has 128 runs. A power of two adds up without rounding. */
@@ -13,7 +15,15 @@ const VIEW_MS = 1 / 32
 
 /** Runs a program with a release, and returns all that it has seen. */
 export async function run(library: Library, program: Program): Promise<Trace> {
-  return program.time === 'marbles' ? runMarbles(library, program) : runPromises(library, program)
+  if (program.time === 'marbles') return runMarbles(library, program)
+  const clock = new Clock(hasJobs(program) ? 2 : 1)
+  // Jobs take this clock for a real one, as in production, and so they read the time of day from RxJS.
+  const timeOfDay = vi.spyOn(library.rx.asyncScheduler, 'now').mockImplementation(() => clock.now())
+  try {
+    return await runPromises(library, program, clock)
+  } finally {
+    timeOfDay.mockRestore()
+  }
 }
 
 /** Creates the cluster, and schedules the calls. */
@@ -23,7 +33,10 @@ function prepare(
   scheduler: SchedulerLike,
   recorder: Recorder,
   more: object,
+  hot?: (diagram: string) => Observable<string>,
 ) {
+  if (hasJobs(program))
+    return prepareServices(library, program, scheduler, recorder, more, hot) as ClusterWith<Node>
   let day = 0
   const { machine, ...helpers } = machineOf(library, program, (readsClock) => {
     if (program.time === 'busy' && scheduler instanceof Clock) scheduler.spend(VIEW_MS)
@@ -45,9 +58,9 @@ function prepare(
   return servers
 }
 
-async function runPromises(library: Library, program: Program): Promise<Trace> {
-  const [clock, isBusy] = [new Clock(), program.time === 'busy']
-  const recorder = new Recorder(() => (isBusy ? 0 : clock.now()))
+async function runPromises(library: Library, program: Program, clock: Clock): Promise<Trace> {
+  const isBusy = program.time === 'busy'
+  const recorder = new Recorder(() => (isBusy || program.proof ? 0 : clock.now()))
   const servers = prepare(library, program, clock, recorder, {
     ...{ scheduler: clock, turnScheduler: clock, link: () => library.latency(1, clock) },
     // The views of a busy program must not cause an election.
@@ -61,7 +74,7 @@ async function runPromises(library: Library, program: Program): Promise<Trace> {
   await clock.runUntil(program.end)
   running.unsubscribe()
   await clock.runUntil(program.end)
-  return recorder.trace
+  return program.proof ? byStepAndItem(recorder.trace, program) : recorder.trace
 }
 
 type Changes = (readonly [frame: number, leader: string])[]
@@ -93,10 +106,17 @@ function test(
   try {
     scheduler.run(({ hot }) => {
       if (program.claim!.flaw === 'unused crash$') void hot(`${program.end - 40}ms a`)
-      const servers = prepare(library, program, scheduler, recorder, {
-        ...{ proposeTimeout: 40, queryTimeout: 40 },
-        ...faultsOf(library, program, scheduler, hot),
-      })
+      const servers = prepare(
+        library,
+        program,
+        scheduler,
+        recorder,
+        {
+          ...{ proposeTimeout: 40, queryTimeout: 40 },
+          ...faultsOf(library, program, scheduler, hot),
+        },
+        hot,
+      )
       expect(servers, scheduler)
       servers.connect(hot(`${program.end}ms |`))
     })
