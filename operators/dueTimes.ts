@@ -10,6 +10,7 @@ import {
   retry,
   share,
   switchMap,
+  take,
   takeUntil,
   timer,
   type ObservableInput,
@@ -59,14 +60,26 @@ export function acrossTerms<T>(
           ),
         ),
       )
+    // A source with a memory, such as `scan`, gives the two subscriptions different times for the same event.
+    const earlier = (own$: Observable<Heard>): Observable<DueTime> =>
+      withInitials(heard$.pipe(map(({ time }) => time))).pipe(
+        switchMap(({ time, isInitial }) =>
+          own$.pipe(
+            take(1),
+            filter((own) => !isInitial && isTime(time) && (own.time ?? Infinity) > time),
+            map(() => time),
+            takeUntil(timer(GRACE_MS, scheduler)),
+          ),
+        ),
+      )
     const time$ = withInitials(given$).pipe(
-      connect((own$) => merge(missed(own$), own$.pipe(map(({ time }) => time)))),
+      connect((own$) => merge(missed(own$), own$.pipe(map(({ time }) => time)), earlier(own$))),
     )
     return lead(time$).subscribe(subscriber)
   })
 }
 
-const isTime = (time: DueTime): boolean => time !== undefined && time !== null
+const isTime = (time: DueTime): time is number => time !== undefined && time !== null
 
 /** A generator or a stream gives each value to only one reader. */
 function forManyReaders(times: ObservableInput<DueTime>): Observable<DueTime> {

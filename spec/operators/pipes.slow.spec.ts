@@ -18,6 +18,7 @@ import {
   Observable,
   of,
   ReplaySubject,
+  scan,
   share,
   shareReplay,
   Subject,
@@ -286,6 +287,19 @@ describe('proposeWhenDue', () => {
       world.servers.pass(145)
       expect(results[0]).toBe(200)
     })
+  })
+
+  it('keeps the time that its source remembers from before an election', () => {
+    const world = start()
+    const time$ = new Subject<number>()
+    const first$ = time$.pipe(scan((first, time) => Math.min(first, time)))
+    const results = closings(world, () => first$)
+    time$.next(200)
+    LOSSES['a crash']!(world)
+    world.servers.pass(80)
+    time$.next(5_000)
+    world.servers.pass(55)
+    expect(results[0]).toBe(200)
   })
 
   it('keeps the time of an async generator for a later leader', async () => {
