@@ -1,12 +1,17 @@
 import { encode } from '../../../lib/codec/encode.ts'
-import { isInstance } from '../../../lib/protocol/support/values.ts'
+import { isInstance, prototypeOf } from '../../../lib/protocol/support/values.ts'
 import * as errorClasses from './errorClasses.ts'
+import { inheritedMembers } from './values/members.ts'
 
 /** Whatever was thrown, as plain data. */
 export type Thrown =
   | 'the failure'
   | { readonly value: unknown }
-  | { readonly classes: readonly string[]; readonly fields: Readonly<Record<string, Thrown>> }
+  | {
+      readonly classes: readonly string[]
+      readonly fields: Readonly<Record<string, Thrown>>
+      readonly enumerable: readonly string[]
+    }
 
 interface ErrorClass {
   readonly name: string
@@ -20,8 +25,6 @@ const knownClasses = (): unknown[] => [
 
 /** A cause can lead back to its error. */
 const MAX_DEPTH = 8
-
-const HIDDEN = ['message', 'stack', 'cause', 'errors']
 
 /** Copies errors between the threads, with their classes, their fields and their causes. */
 export class Errors {
@@ -49,9 +52,12 @@ export class Errors {
       encode(thrown, 'message', 'error')
       return { value: thrown }
     }
-    const names = new Set(['name', 'message', ...Object.getOwnPropertyNames(thrown)])
-    const fields = [...names].map((it) => [it, this.pack(Reflect.get(thrown, it), depth + 1)])
-    return { classes: classesOf(thrown), fields: Object.fromEntries(fields) as never }
+    const fields = fieldsOf(thrown).map(([name, value]) => [name, this.pack(value, depth + 1)])
+    return {
+      classes: classesOf(thrown),
+      fields: Object.fromEntries(fields) as never,
+      enumerable: Object.keys(thrown),
+    }
   }
 
   /** The most specific of these classes that this thread has. */
@@ -66,12 +72,28 @@ export class Errors {
     const error = Object.setPrototypeOf(new Error(), type.prototype as object) as Error
     for (const [name, field] of Object.entries(thrown.fields)) {
       const value = this.unpack(field)
-      if (name === 'name' && value === error.name) continue
-      const enumerable = !HIDDEN.includes(name)
+      if (name === 'name' && value === error.name && !thrown.enumerable.includes(name)) continue
+      const enumerable = thrown.enumerable.includes(name)
       Object.defineProperty(error, name, { value, enumerable, writable: true, configurable: true })
     }
     return error
   }
+}
+
+/** Has what the getters of its class give. A method stays behind, and must not hide that of `Error`. */
+function fieldsOf(error: Error): (readonly [name: string, value: unknown])[] {
+  const inherited = [...(inheritedMembers(prototypeOf(error)) ?? [])]
+  const getters = inherited.flatMap(([key, { get }]) => (get && typeof key === 'string' ? key : []))
+  return [
+    ...new Set(['name', 'message', ...Object.getOwnPropertyNames(error), ...getters]),
+  ].flatMap((name) => {
+    try {
+      const value: unknown = Reflect.get(error, name)
+      return typeof value === 'function' ? [] : [[name, value] as const]
+    } catch {
+      return []
+    }
+  })
 }
 
 /** The most specific comes first. The error of a dead thread has only its name left. */

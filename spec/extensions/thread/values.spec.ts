@@ -2,7 +2,7 @@
 import { inspect } from 'node:util'
 import { filter, firstValueFrom, lastValueFrom } from 'rxjs'
 import { z } from 'zod'
-import { defineMachine, NoSpace, type NodeOf } from 'rxraft'
+import { defineMachine, msgpack, NoSpace, type NodeOf } from 'rxraft'
 import { replicaInMemory } from 'rxraft/replica'
 import { Table } from 'rxraft/table'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
@@ -58,6 +58,12 @@ class SoldOut extends RangeError {
   readonly seats = [{ id: Buffer.of(1), at: new Date(0) }]
 }
 
+class Refused extends Error {
+  get status(): number {
+    return 403
+  }
+}
+
 class Basket extends Map<string, number> {
   readonly owner = 'bob'
 }
@@ -106,6 +112,10 @@ const SAMPLES: Record<string, Sample> = {
   'a class with a text as its JSON': sample(
     () => new Money(150),
     (it) => [it.cents, JSON.stringify(it), String(it), Number(it)],
+  ),
+  'a class with only a text': sample(
+    () => Object.create({ toString: () => 'seven' }) as { toString(): string },
+    (it) => String(it),
   ),
   'a URL': sample(() => new URL('https://example.com/a'), String),
   'a subclass of Map': sample(
@@ -176,6 +186,7 @@ const machine = defineMachine({
   initial: 0,
   commands: {
     make: (n, named: Named) => [n, make(named)],
+    user: (n) => [n, { id: 1, password: 'secret', toJSON: () => ({ id: 1 }) }],
     open: {
       schema: z.object({
         account: z.object({ tenant: z.string().optional() }),
@@ -188,6 +199,9 @@ const machine = defineMachine({
   queries: {
     make: (_, named: Named) => make(named),
     look: (_, query: Named & { value: unknown }) => look(query),
+    fail(): never {
+      throw Object.assign(new Refused('no'), { errors: [1], toString: () => 'refused' })
+    },
     copy: (_, query: object) => ({ ...query, [LOCAL]: undefined, ...query })[LOCAL],
   },
 })
@@ -252,6 +266,17 @@ it('a copy of a query does not lose a symbol key in silence', async () => {
   await expect(handle.read({ type: 'copy', [LOCAL]: 'bob' } as never)).rejects.toThrow(
     'Symbol(local)',
   )
+})
+
+it('a result shows a client nothing that its `toJSON` hides', async () => {
+  const result = await handle.apply({ type: 'user' })
+  expect(JSON.stringify(result)).toBe('{"id":1}')
+  expect(() => msgpack().encode(result)).toThrow('toJSON')
+})
+
+it('a thrown error has its getters and fields, and gives a text', async () => {
+  const error = (await handle.read({ type: 'fail' }).catch((it: unknown) => it)) as Refused
+  expect([error.status, { ...error }, String(error)]).toEqual([403, { errors: [1] }, 'Error: no'])
 })
 
 it('a query calls no getter of a class, which may load from a database', async () => {

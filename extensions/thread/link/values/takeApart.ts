@@ -19,8 +19,9 @@ const MAX_DEPTH = 100_000
 /** The hidden objects that cross: so many for each value, and so many more for each of its other objects. */
 const HIDDEN = { ofRequest: 1_000, ofResult: 10_000, each: 16 }
 
-/** These only describe their object, so a class that has `toJSON` is asked for all of them. By their arguments. */
+/** These methods only describe their object, so their results cross, by these arguments. */
 const CONVERSIONS = new Map<Key, readonly string[]>([
+  ['toJSON', ['*']],
   ['toString', ['']],
   ['valueOf', ['']],
   [Symbol.toPrimitive, ['string', 'number', 'default']],
@@ -109,9 +110,10 @@ class Taker {
     const own = ownMembers(value)
     const type = this.#classOf(value, place)
     const memberOf = (key: Key) => own.get(key) ?? type?.members.get(key)
-    const hasJson =
-      typeof memberOf('toJSON')?.value === 'function' &&
-      !(isPlainObject(value) && this.rules.refusesFunctions)
+    const converts = !(isPlainObject(value) && this.rules.refusesFunctions)
+    const isConversion = (key: Key): boolean =>
+      converts && CONVERSIONS.has(key) && typeof memberOf(key)?.value === 'function'
+    const hasJson = isConversion('toJSON')
     const json = hasJson ? (value as { toJSON(): unknown }).toJSON() : value
     // The log has only this, and a schema notices if it expects an object.
     if (this.rules.name === 'command' && !isObject(json) && !isContainer(value))
@@ -125,12 +127,19 @@ class Taker {
       for (const key of ['name', 'message']) if (!own.has(key)) own.set(key, INHERITED)
     }
     const isShown = (isPlainObject(copy) && json === value) || Array.isArray(copy)
-    if (hasJson)
-      this.#convert(value, copy, json, memberOf, inside(place, 'toJSON', isContainer(value)))
+    for (const key of CONVERSIONS.keys())
+      if (isConversion(key))
+        this.#convert(
+          value,
+          copy,
+          json,
+          own,
+          inside(place, key, key !== 'toJSON' || isContainer(value)),
+        )
     this.#later(place, () => {
       this.#fillContainer(value, copy, place)
       for (const [key, member] of own) {
-        if (hasJson && (key === 'toJSON' || CONVERSIONS.has(key))) continue
+        if (isConversion(key)) continue
         const isHidden = !isShown || !isCarried(copy, key, member.enumerable === true)
         this.#member(value, copy, key, member, inside(place, key, isHidden), json)
       }
@@ -227,27 +236,22 @@ class Taker {
         copy.set(memberOf(key), memberOf(item))
   }
 
-  /** Lets the copy give the same JSON, text and number. */
-  #convert(
-    value: object,
-    copy: object,
-    json: unknown,
-    memberOf: (key: Key) => PropertyDescriptor | undefined,
-    place: Place,
-  ): void {
-    const add = (key: Key, results: Record<string, unknown>): void => {
-      const method = this.#special('function', pathOf({ ...place, key }), results)
+  /** Lets the copy give the same JSON, text or number. */
+  #convert(value: object, copy: object, json: unknown, own: Members, place: Place): void {
+    const { key } = place
+    const call = (hint: string): unknown =>
+      key === 'toJSON'
+        ? json
+        : Reflect.apply(Reflect.get(value, key) as () => unknown, value, hint ? [hint] : [])
+    this.#later(place, () => {
+      const results = CONVERSIONS.get(key)!.map(
+        (it) => [it, this.#part(place, () => call(it))] as const,
+      )
+      const method = this.#special('function', pathOf(place), Object.fromEntries(results))
       const sentKey = typeof key === 'string' ? key : this.#symbol(key)!
-      this.#patch(copy).properties.push([sentKey, method, false])
-    }
-    this.#later(place, () => add('toJSON', { '*': this.#part(place, () => json) }))
-    for (const [key, hints] of CONVERSIONS) {
-      const method: unknown = memberOf(key)?.value
-      if (typeof method !== 'function') continue
-      const at = { ...place, key, isHidden: true }
-      const resultOf = (hint: string) =>
-        this.#part(at, (): unknown => Reflect.apply(method, value, hint ? [hint] : []))
-      this.#later(at, () => add(key, Object.fromEntries(hints.map((it) => [it, resultOf(it)]))))
-    }
+      // The codec must refuse a plain object with `toJSON`, and not send the fields that this hides.
+      const isEnumerable = key === 'toJSON' && own.get(key)?.enumerable === true
+      this.#patch(copy).properties.push([sentKey, method, isEnumerable])
+    })
   }
 }
