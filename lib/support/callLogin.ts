@@ -1,5 +1,5 @@
-// A client binds a command to the login at which it is submitted. The operator `propose` and coordination submit some
-// commands later than the application makes them, so they ask for the login first.
+// A client binds a command to the login at its call. The operator `propose` and coordination call the client later than
+// the application calls them, so they ask for the login first.
 import type { Subscription } from 'rxjs'
 
 /** The key of a call's login in its options, and of the `LoginSource` in a client's boundary. */
@@ -10,11 +10,17 @@ export const ANY_LOGIN = 'any'
 
 export type CallLogin = object | typeof ANY_LOGIN
 
+/** A stream or a batch whose next commands need their login. */
+export interface LoginHolder extends Pick<Subscription, 'add'> {
+  /** Submits what it can, because the login is about to change. */
+  readonly flush?: () => void
+}
+
 /** The client does not leave the login on a mere suspicion until `holder` ends. */
-export type LoginSource = (holder?: Pick<Subscription, 'add'>) => object
+export type LoginSource = (holder?: LoginHolder) => object
 
 /** Returns the login of a command that is made now. A node and a mock have none. */
 export const presentLogin = (
   boundary: object | undefined,
-  holder?: Pick<Subscription, 'add'>,
+  holder?: LoginHolder,
 ): object | undefined => (boundary as { [LOGIN]?: LoginSource } | undefined)?.[LOGIN]?.(holder)

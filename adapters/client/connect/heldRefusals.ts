@@ -18,6 +18,10 @@ export interface Held {
 export const belongsToUser = (handler: RequestHandler): handler is PendingProposal<unknown> =>
   handler instanceof PendingProposal && handler.login !== ANY_LOGIN
 
+/** Streams and workers have no caller who waits, so they outlast a function `token` that is slow or fails. */
+export const isLasting = (handler: RequestHandler): boolean =>
+  handler.received !== undefined || (handler instanceof PendingProposal && !belongsToUser(handler))
+
 const NO_PROOF =
   'The client repeats a command with a new token only if the option `userOf` of connect() shows the same user'
 
@@ -45,10 +49,10 @@ export class HeldRefusals {
     return this.#held.get(handler)?.error
   }
 
-  /** Like a check that fails, a function that fails has decided nothing about a stream. */
-  markStreamsUndecided(): void {
+  /** Like a check that fails, a function that fails has decided nothing about a stream or a worker. */
+  markLastingUndecided(): void {
     for (const held of this.#held.values())
-      if (held.handler.received) held.error = new InvalidRequest(held.error.reason, 'none', true)
+      if (isLasting(held.handler)) held.error = new InvalidRequest(held.error.reason, 'none', true)
   }
 
   /** Lets these refusals stand. */

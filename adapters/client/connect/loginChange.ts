@@ -1,9 +1,10 @@
 import { Subscription, type Observable } from 'rxjs'
 import type { RaftError } from '../../../lib/protocol/errors.ts'
+import type { LoginHolder } from '../../../lib/support/callLogin.ts'
 import { InvalidRequest } from '../protocol/errors.ts'
 import type { ClientConfig } from './clientConfig.ts'
 import { isCommand, type RequestHandler } from './connectionTypes.ts'
-import { belongsToUser, HeldRefusals, type Held } from './heldRefusals.ts'
+import { belongsToUser, HeldRefusals, isLasting, type Held } from './heldRefusals.ts'
 import { isSameUser, type Login } from './login.ts'
 import type { Spare } from './spare.ts'
 
@@ -18,7 +19,7 @@ const FRESH_MS = 1_000
 
 type Phase =
   | { readonly name: 'steady' | 'closed' }
-  /** `overdue`: only streams still wait for the function `token`. */
+  /** `overdue`: only streams and workers still wait for the function `token`. */
   | { readonly name: 'asking' | 'overdue' }
   /** The function has given a new token. Its connection opens, and then waits for the commands in flight. */
   | { readonly name: 'renewing'; readonly next: Login }
@@ -94,7 +95,7 @@ export class LoginChange {
       return false
     }
     if (this.#isFresh && error.reason === this.#unmended) return false
-    return this.#phase.name !== 'overdue' || handler.received !== undefined
+    return this.#phase.name !== 'overdue' || isLasting(handler)
   }
 
   hold(held: Held): void {
@@ -118,6 +119,8 @@ export class LoginChange {
 
   /** Later requests belong to the next login. */
   reconnect(): void {
+    // Commands that wait for the end of this turn can still finish with their login.
+    for (const holder of [...this.config.logins.holders]) holder.flush?.()
     this.config.logins.begin()
     this.#switch(undefined)
   }
@@ -155,12 +158,12 @@ export class LoginChange {
     const holders = [...this.config.logins.holders]
     this.#after(PATIENCE_MS, () => {
       this.#phase = { name: 'overdue' }
-      this.#held.fail(({ handler }) => !handler.received)
+      this.#held.fail(({ handler }) => !isLasting(handler))
       this.owner.drained()
     })
     const next = (login?: Login): void => {
       if (waiting.closed) return
-      if (login === undefined) this.#held.markStreamsUndecided()
+      if (login === undefined) this.#held.markLastingUndecided()
       const isNew = login?.token && [...this.#refused.keys()].some((it) => it !== login.token)
       if (isNew) this.#renew(login, holders)
       else this.#giveUp()
@@ -180,7 +183,7 @@ export class LoginChange {
   }
 
   /** `holders` have needed the former login since before the refusal. */
-  #renew(login: Login, holders: readonly object[]): void {
+  #renew(login: Login, holders: readonly LoginHolder[]): void {
     const isSame = [...this.#refused.values()].every((it) => isSameUser(it, login))
     const next = isSame ? login : { ...login, period: {} }
     const waiting = this.#enter({ name: 'renewing', next })

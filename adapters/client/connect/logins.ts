@@ -1,4 +1,5 @@
-import { defer, map, noop, type Observable, type Subscription } from 'rxjs'
+import { defer, map, noop, type Observable } from 'rxjs'
+import type { LoginHolder } from '../../../lib/support/callLogin.ts'
 import type { ConnectionLimits } from '../../net/limits.ts'
 import type { Login } from './login.ts'
 import { askToken, isToken, type TokenSource } from './tokenSource.ts'
@@ -9,8 +10,7 @@ type TokenFunction = Exclude<TokenSource, string>
 export class Logins {
   /** Called when the function `token` gives the token of another user. */
   onOtherUser: (login: Login) => void = noop
-  /** The streams and batches whose next commands need their login. */
-  readonly holders = new Set<object>()
+  readonly holders = new Set<LoginHolder>()
   /** The login of new commands. An attempt to connect that fails does not change it. */
   #present: Login
   /** The latest result of the function `token` in this period. */
@@ -58,7 +58,7 @@ export class Logins {
   }
 
   /** The login of a new command. A client that is refused has none to keep, and its next user may have logged in. */
-  ofCommand(isRefused: boolean, holder?: Pick<Subscription, 'add'>): Login {
+  ofCommand(isRefused: boolean, holder?: LoginHolder): Login {
     const { source } = this
     // A period may end before it has a connection. A late token says nothing about the user at this moment.
     const mustAsk = !this.#isAsked || (isRefused && this.#answersAtOnce && this.#user !== undefined)

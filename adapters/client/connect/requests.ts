@@ -86,8 +86,8 @@ export class PendingProposal<R> implements PendingRequest {
   constructor(
     readonly bytes: Uint8Array,
     private readonly owner: RequestOwner,
-    /** By default the login at which it is first submitted. A retry keeps it. */
-    public login?: Login | typeof ANY_LOGIN,
+    /** The login at which it was made. A retry keeps it. */
+    public login: Login | typeof ANY_LOGIN,
   ) {}
 
   get hasObservers(): boolean {

@@ -5,11 +5,17 @@ export type UserOf = (token: string) => string | number | null | undefined
 
 /** Returns a function that never throws, and gives only what can prove a user. Throws `ConfigError`. */
 export function resolveUserOf(userOf: UserOf = subjectOf): (token: string) => string | undefined {
-  if (typeof userOf !== 'function')
-    throw new ConfigError('userOf', userOf, 'a function that returns the id of the user of a token')
+  if (typeof userOf !== 'function' || userOf.constructor.name === 'AsyncFunction')
+    throw new ConfigError(
+      'userOf',
+      userOf,
+      'a function that returns the id of the user of a token, and is not async',
+    )
   return (token) => {
     try {
-      return asId(userOf(token))
+      const id: unknown = userOf(token)
+      // An object or a promise is a mistake, which must not count as the same user.
+      return typeof id === 'object' && id !== null ? token : asId(id)
     } catch {
       return undefined
     }

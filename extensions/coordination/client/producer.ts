@@ -65,7 +65,7 @@ export class Producer {
   }
 
   #openBatch(name: string, awaitsRules: boolean): Batch {
-    const life = new Subscription()
+    const life = Object.assign(new Subscription(), { flush: this.#flush })
     const login = this.link.login(life)
     const batch = { name, jobs: [], calls: [], awaitsRules, login, life, bytes: 0 }
     this.#open.set(name, batch)

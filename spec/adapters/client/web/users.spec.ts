@@ -1,6 +1,6 @@
 // How a client tells users apart, and what that costs.
 import { firstValueFrom, Subject, timer } from 'rxjs'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { combine, defineMachine } from 'rxraft'
 import { connect, type ConnectOptions } from 'rxraft/client'
 import { tokenOf, type Caller } from 'rxraft/client/websocket'
@@ -104,7 +104,14 @@ const CHANGES: [string, string | undefined, string | undefined, unknown, string,
   ['a token of another userOf', 'ann-1', 'bob-1', byName, 'rejected', 'login-changed'],
   ['a userOf that gives nothing', ann, TOKENS.JWT('ann'), () => '', NO_PROOF, 'ann'],
   ['a userOf that throws', 'ann-1', 'ann-2', () => JSON.parse('') as string, NO_PROOF, 'ann'],
-  ['a userOf that gives a promise', 'ann-1', 'ann-2', () => Promise.resolve(1), NO_PROOF, 'ann'],
+  [
+    'a userOf that gives a promise',
+    'ann-1',
+    'ann-2',
+    () => Promise.resolve(1),
+    'rejected',
+    'login-changed',
+  ],
 ]
 
 it.each(CHANGES)('%s decides how commands end', async (_, first, next, userOf, ...ends) => {
@@ -122,8 +129,8 @@ it.each(CHANGES)('%s decides how commands end', async (_, first, next, userOf, .
   expect([afterRefusal, ...(await all(waiting))]).toEqual(ends)
 })
 
-it('userOf must be a function', () => {
-  const options = { servers: ['ws://127.0.0.1:1'], cluster: 'shop', userOf: 'sub' as never }
+it.each(['sub', async () => await Promise.resolve('ann')])('userOf must not be %s', (userOf) => {
+  const options = { servers: ['ws://127.0.0.1:1'], cluster: 'shop', userOf: userOf as never }
   expect(() => connect(options)).toThrow('userOf')
 })
 
@@ -208,6 +215,24 @@ describe.each(KINDS)('with %s tokens', (kind) => {
     expect(seen).toEqual([end])
   })
 
+  it('a cold command keeps the login at which it was made', async () => {
+    const { page, world, all } = await open(tokenFor('ann'))
+    const draft$ = page.propose({ type: 'save' })
+    world.token = tokenFor('bob')
+    page.reconnect()
+    expect(await all(firstValueFrom(draft$).catch(endOf))).toEqual(['login-changed'])
+  })
+
+  it('a job that is added in the turn of reconnect() finishes with its login', async () => {
+    const { site, page, world, all } = await open(tokenFor('ann'))
+    const jobs = coordinate(page, { scheduler: site.clock }).queue('mails')
+    const [first] = await all(jobs.add(1))
+    const second = jobs.add(2)
+    world.token = tokenFor('bob')
+    page.reconnect()
+    expect(await all(second)).toEqual([Number(first) + 1])
+  })
+
   describe('that are signed at each call', () => {
     const token = () => tokenFor('ann')
 
@@ -256,28 +281,38 @@ describe.each(KINDS)('with %s tokens', (kind) => {
     })
   })
 
-  it.each(['an expired token', 'reconnect() in an outage', 'reconnect() after a logout'])(
-    'a job that ends at %s runs once, and its worker goes on',
-    async (what) => {
-      const { site, page, world, cut, replace } = await open(tokenFor('ann'))
-      const jobs = coordinate(page, { scheduler: site.clock, crashTimeout: 20_000 }).queue('mails')
-      const ended$ = new Subject<void>()
-      const events: unknown[] = []
-      const work = ({ value }: { value: unknown }) => (events.push(value), firstValueFrom(ended$))
-      const worker = jobs.work(work).subscribe({ error: (it: unknown) => events.push(endOf(it)) })
-      await site.settle(jobs.addAll([{ value: 1 }, { value: 2 }]))
-      await site.until(() => events.length > 0)
-      if (what.endsWith('outage')) [world.isDown] = [true, cut()]
-      replace(tokenFor(what.endsWith('logout') ? 'bob' : 'ann'))
-      ended$.next()
-      await site.pass(what.endsWith('outage') ? 600 : 10)
-      if (what.startsWith('reconnect')) page.reconnect()
-      world.isDown = false
-      await site.pass(3_000)
-      expect(events).toEqual([1, 2])
-      worker.unsubscribe()
-    },
-  )
+  it.each([
+    'an expired token',
+    'a slow function',
+    'a function that fails',
+    'reconnect() in an outage',
+    'reconnect() after a logout',
+  ])('a job that ends at %s runs once, and its worker goes on', async (what) => {
+    const token = vi.fn((): string | undefined | Promise<string | undefined> => next())
+    let next = () => first as string | undefined
+    const first = tokenFor('ann')
+    const { site, page, world, cut, replace } = await open(first, { token })
+    next = () => world.token
+    const jobs = coordinate(page, { scheduler: site.clock, crashTimeout: 20_000 }).queue('mails')
+    const ended$ = new Subject<void>()
+    const events: unknown[] = []
+    const work = ({ value }: { value: unknown }) => (events.push(value), firstValueFrom(ended$))
+    const worker = jobs.work(work).subscribe({ error: (it: unknown) => events.push(endOf(it)) })
+    await site.settle(jobs.addAll([{ value: 1 }, { value: 2 }]))
+    await site.until(() => events.length > 0)
+    if (what.endsWith('outage')) [world.isDown] = [true, cut()]
+    replace(tokenFor(what.endsWith('logout') ? 'bob' : 'ann'))
+    if (what === 'a function that fails') token.mockRejectedValueOnce(new Error('offline'))
+    if (what === 'a slow function')
+      token.mockReturnValueOnce(firstValueFrom(timer(2_500, site.clock)).then(next))
+    ended$.next()
+    await site.pass(what.endsWith('outage') ? 600 : 10)
+    if (what.startsWith('reconnect')) page.reconnect()
+    world.isDown = false
+    await site.pass(4_000)
+    expect(events).toEqual([1, 2])
+    worker.unsubscribe()
+  })
 })
 
 it('a function that gives a new user at each call does not keep a client from connecting', async () => {
