@@ -83,7 +83,9 @@ export class Errors {
 /** Has what the getters of its class give. A method stays behind, and must not hide that of `Error`. */
 function fieldsOf(error: Error): (readonly [name: string, value: unknown])[] {
   const inherited = [...(inheritedMembers(prototypeOf(error)) ?? [])]
-  const getters = inherited.flatMap(([key, { get }]) => (get && typeof key === 'string' ? key : []))
+  const getters = inherited.flatMap(([key, it]) =>
+    'get' in it && typeof key === 'string' ? key : [],
+  )
   return [
     ...new Set(['name', 'message', ...Object.getOwnPropertyNames(error), ...getters]),
   ].flatMap((name) => {
