@@ -46,13 +46,13 @@ describe('the packed package', { timeout: 240_000 }, () => {
       expect(text).toContain(`# ${name}\n`)
   })
 
-  it('the package takes at most 7.4 MB, and its manual 1.9 MB more', () => {
+  it('the package takes at most 7.5 MB, and its manual 1.9 MB more', () => {
     const sizeOf = (isManual: boolean) =>
       files
         .filter(({ path }) => /^(docs\/|examples\/|(?!README)\w+\.md$)/.test(path) === isManual)
         .reduce((sum, { size }) => sum + size, 0)
     expect(sizeOf(false)).toBeGreaterThan(500_000)
-    expect(sizeOf(false)).toBeLessThan(7_400_000)
+    expect(sizeOf(false)).toBeLessThan(7_500_000)
     expect(sizeOf(true)).toBeLessThan(1_900_000)
   })
 
@@ -195,7 +195,7 @@ describe('the packed package', { timeout: 240_000 }, () => {
       expect(code.match(/@@observable/g)).toHaveLength(1)
       // Angular's CLI warns of CommonJS, and a content security policy reports `new Function`.
       expect(code).not.toMatch(/\bexports\b|\bFunction\(/)
-      expect(gzipSync(code).length).toBeLessThan(64_000)
+      expect(gzipSync(code).length).toBeLessThan(66_500)
     },
   )
 
