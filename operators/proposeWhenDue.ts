@@ -144,9 +144,10 @@ function attempts<R>(
   }
   const attempt = (time: number): Observable<R> => {
     let pause = time === last.time ? Math.min(2 * last.pause, MAX_PAUSE_MS) : MIN_PAUSE_MS
+    // A reducer may copy its state although it has counted no row.
     const noteProgress = ({ result, index }: Success<R>): Observable<never> =>
       hasChanged(node, index).pipe(
-        tap((isChanged) => void ((isChanged ?? result !== 0) && (pause = MIN_PAUSE_MS))),
+        tap((isChanged) => void (isChanged !== false && result !== 0 && (pause = MIN_PAUSE_MS))),
         ignoreElements(),
       )
     return attempt$.pipe(

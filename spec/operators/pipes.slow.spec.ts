@@ -336,6 +336,7 @@ describe('proposeWhenDue', () => {
   it.each([
     { command: ADD, commands: 17 },
     { command: CLOSE, commands: 5 },
+    { command: { type: 'open', until: 0 }, commands: 5 },
   ])(
     'slows down only without progress, also beside other commands: $command.type',
     ({ command, commands }) => {
