@@ -48,7 +48,15 @@ export async function runOwnSpecs(release: Release, files: readonly string[]) {
     ],
     {
       cwd,
-      env: { ...process.env, SEED: undefined, COSTS: undefined, GIT_DIR, NO_COLOR: '1' },
+      // With `CI`, the release's configuration would write the report elsewhere.
+      env: {
+        ...process.env,
+        CI: undefined,
+        SEED: undefined,
+        COSTS: undefined,
+        GIT_DIR,
+        NO_COLOR: '1',
+      },
       detached: true,
     },
   )
