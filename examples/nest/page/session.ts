@@ -12,8 +12,7 @@ export class Session {
     cluster: 'cinema',
     machine: typesOf<typeof machine, 'user'>(),
     token: () => this.fetchToken(),
-    // These tokens are no JWTs. Their first part names the user.
-    userOf: (token) => token.split('.')[0],
+    userOf: (token) => token.split('.')[0], // these tokens are no JWTs, and begin with the user
   })
 
   async logIn(user: string): Promise<void> {
