@@ -3,14 +3,13 @@ import { ConfigError } from '../../../lib/protocol/errors.ts'
 /** Returns what tells the user of a token from all others, or nothing if it cannot tell. */
 export type UserOf = (token: string) => string | number | null | undefined
 
+const EXPECTED = "a synchronous function that returns the id of a token's user"
+
 /** Returns a function that never throws, and gives only what can prove a user. Throws `ConfigError`. */
 export function resolveUserOf(userOf: UserOf = subjectOf): (token: string) => string | undefined {
-  if (typeof userOf !== 'function' || userOf.constructor.name === 'AsyncFunction')
-    throw new ConfigError(
-      'userOf',
-      userOf,
-      'a function that returns the id of the user of a token, and is not async',
-    )
+  if (typeof userOf !== 'function') throw new ConfigError('userOf', userOf, EXPECTED)
+  if (userOf.constructor.name === 'AsyncFunction')
+    throw new ConfigError('userOf', 'an async function', EXPECTED)
   return (token) => {
     try {
       const id: unknown = userOf(token)

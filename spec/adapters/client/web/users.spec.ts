@@ -131,7 +131,7 @@ it.each(CHANGES)('%s decides how commands end', async (_, first, next, userOf, .
 
 it.each(['sub', async () => await Promise.resolve('ann')])('userOf must not be %s', (userOf) => {
   const options = { servers: ['ws://127.0.0.1:1'], cluster: 'shop', userOf: userOf as never }
-  expect(() => connect(options)).toThrow('userOf')
+  expect(() => connect(options)).toThrow(/userOf is .*(sub|async).*: it should be a synchronous/)
 })
 
 describe.each(KINDS)('with %s tokens', (kind) => {
