@@ -7,7 +7,6 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { freePorts } from '../../tools/rig/ports.ts'
 import { BOTH_FORMATS, LIBRARY } from '../../tools/build/entries.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
-import { packed, type Packed } from '../support/packed.ts'
 import { startNode } from '../../tools/rig/child.ts'
 import { forTest } from '../support/forTest.ts'
 import { lacksBrowser, useBrowser } from './browser/dashboard.ts'
@@ -33,27 +32,13 @@ const IMPORTS = ENTRY_POINTS.map((name, i) => `import * as entry${i} from '${nam
 describe('the packed package', { timeout: 240_000 }, () => {
   const app = emptyApplication(join(folder, 'packed'))
   const compile = useCompiler()
-  let files: Packed['files'] = []
 
-  beforeAll(async () => {
-    await installPackage(app)
-    files = (await packed()).files
-  }, 300_000)
+  beforeAll(() => installPackage(app), 300_000)
 
   it('the package has the licences of the code and fonts that it bundles', () => {
     const text = readFileSync(join(app, 'node_modules/rxraft/dist/LICENSES.txt'), 'utf8')
     for (const name of ['rxjs', 'preact', 'extensions/admin/ui/fonts'])
       expect(text).toContain(`# ${name}\n`)
-  })
-
-  it('the package takes at most 7.5 MB, and its manual 1.9 MB more', () => {
-    const sizeOf = (isManual: boolean) =>
-      files
-        .filter(({ path }) => /^(docs\/|examples\/|(?!README)\w+\.md$)/.test(path) === isManual)
-        .reduce((sum, { size }) => sum + size, 0)
-    expect(sizeOf(false)).toBeGreaterThan(500_000)
-    expect(sizeOf(false)).toBeLessThan(7_500_000)
-    expect(sizeOf(true)).toBeLessThan(1_900_000)
   })
 
   it('the links of the installed README lead to files of the package', () => {

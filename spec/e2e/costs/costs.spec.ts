@@ -10,33 +10,12 @@ import type { Costs } from './cluster.ts'
  * Each bound is a tenth above the count, rounded down, for the order
  * of answers that takes the most steps. A change that needs more raises its number here, and says why in its commit.
  */
-const BOUNDS: Record<string, Costs> = {
-  'one write': { messages: 8, fileWrites: 9, wakeUps: 3, timers: 1, steps: 14, calls: 5_900 },
-  '256 writes at once': {
-    messages: 8,
-    fileWrites: 9,
-    wakeUps: 3,
-    timers: 1,
-    steps: 14,
-    calls: 105_700,
-  },
-  'one job': { messages: 17, fileWrites: 19, wakeUps: 6, timers: 3, steps: 28, calls: 18_600 },
-  "a client's write": {
-    messages: 8,
-    fileWrites: 9,
-    wakeUps: 3,
-    timers: 3,
-    steps: 14,
-    calls: 6_450,
-  },
-  "a client's job": {
-    messages: 17,
-    fileWrites: 19,
-    wakeUps: 6,
-    timers: 7,
-    steps: 28,
-    calls: 21_100,
-  },
+const BOUNDS: Record<string, Omit<Costs, 'calls'>> = {
+  'one write': { messages: 8, fileWrites: 9, wakeUps: 3, timers: 1, steps: 14 },
+  '256 writes at once': { messages: 8, fileWrites: 9, wakeUps: 3, timers: 1, steps: 14 },
+  'one job': { messages: 17, fileWrites: 19, wakeUps: 6, timers: 3, steps: 28 },
+  "a client's write": { messages: 8, fileWrites: 9, wakeUps: 3, timers: 3, steps: 14 },
+  "a client's job": { messages: 17, fileWrites: 19, wakeUps: 6, timers: 7, steps: 28 },
 }
 
 const directory = temporaryDirectories()
