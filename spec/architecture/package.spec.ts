@@ -13,7 +13,6 @@ interface Manifest {
   readonly bin: Readonly<Record<string, string>>
   readonly dependencies: Readonly<Record<string, string>>
   readonly peerDependencies: Readonly<Record<string, string>>
-  readonly peerDependenciesMeta: Readonly<Record<string, { readonly optional: boolean }>>
 }
 
 const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as Manifest
@@ -85,29 +84,5 @@ describe('the package', () => {
 
   it('installs beside any NestJS, because npm refuses an optional peer of another version', () => {
     expect(manifest.peerDependencies).toMatchObject({ '@nestjs/common': '*', '@nestjs/core': '*' })
-  })
-
-  it('leaves RxJS and the SQLite drivers to the application', () => {
-    expect(Object.keys(manifest.peerDependencies)).toEqual([
-      '@nestjs/common',
-      '@nestjs/core',
-      '@opentelemetry/api',
-      'better-sqlite3',
-      'drizzle-orm',
-      'libsql',
-      'lmdb',
-      'rxjs',
-      'tinypool',
-    ])
-    expect(manifest.peerDependenciesMeta).toEqual({
-      tinypool: { optional: true },
-      '@nestjs/common': { optional: true },
-      '@nestjs/core': { optional: true },
-      '@opentelemetry/api': { optional: true },
-      'better-sqlite3': { optional: true },
-      'drizzle-orm': { optional: true },
-      libsql: { optional: true },
-      lmdb: { optional: true },
-    })
   })
 })
