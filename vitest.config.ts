@@ -5,6 +5,7 @@ import { LIBRARY } from './tools/build/entries.ts'
 import { constantImports } from './spec/support/constantImports.ts'
 import { LongestFirst } from './spec/support/longestFirst.ts'
 import { plantedMutant } from './spec/support/plantedMutant.ts'
+import { smallHeaps } from './spec/support/smallHeaps.ts'
 
 const specs = (...names: string[]): string[] => names.map((name) => `spec/${name}.spec.ts`)
 
@@ -16,6 +17,9 @@ const quick = specs('**/*.quick', '{lib,operators}/**/*')
 /** Each of these gets a new process. All others share what a process has loaded. */
 const apart = specs('**/*.apart')
 const release = specs('**/*.release')
+
+/** The specs of tools run in the second stage, except those of the tools that other specs use, of the product, and of stale mutants. */
+const tools = specs('tools/!(rig|mutants)/**/!(rareCases|everything|*.quick|*.release)')
 
 /** These install other tools, such as Jest, pm2, Deno and Bun. */
 const installs = specs('release/**/*')
@@ -49,7 +53,19 @@ const project = (test: TestUserConfig) => ({
     // Simulated clusters allocate much, so a larger young generation saves them garbage collections.
     execArgv: ['--max-semi-space-size=64'],
     env: { NODE_EXTRA_CA_CERTS: '', REGISTRY_CA_CERTS: certificates },
-    tags: [{ name: 'release', description: 'A variant that only `npm run test:release` runs.' }],
+    tags: [
+      {
+        name: 'long',
+        description: 'A variant that `npm run test:slow` leaves to `npm run test:long`.',
+      },
+      {
+        name: 'search',
+        description: 'A spec that `npm run test:long` repeats in full, with new seeds.',
+      },
+      { name: 'release', description: 'A variant that only `npm run test:release` runs.' },
+    ],
+    // Without it, each project of each run would compile the sources again.
+    experimental: { fsModuleCache: true },
     setupFiles: ['spec/support/setup.ts'],
     // These limits only end what hangs, so they leave room for a busy machine and a slow disk.
     testTimeout: 300_000,
@@ -78,9 +94,11 @@ export default defineConfig({
       project({
         name: 'slow',
         include: specs('*', '!(lib|operators)/**/*', '**/*.slow'),
-        exclude: [...specs('**/*.quick'), ...apart, ...release, ...installs],
+        exclude: [...specs('**/*.quick'), ...apart, ...release, ...installs, ...tools],
         isolate: false,
+        pool: smallHeaps,
       }),
+      project({ name: 'tools', include: tools, isolate: false }),
       project({ name: 'apart', include: apart }),
       project({ name: 'release', include: release, isolate: false }),
       project({

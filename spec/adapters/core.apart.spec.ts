@@ -1,3 +1,4 @@
+// @module-tag search
 import { crc32 } from 'node:zlib'
 import fc from 'fast-check'
 import { ConfigError } from 'rxraft'
@@ -82,7 +83,7 @@ describe('the codec of envelopes', () => {
   const envelopes = fc
     .tuple(anyMessage, identities)
     .map(([message, rest]): Envelope => ({ from: 'ä', to: 'b', message, ...rest }))
-  const seeded = { seed: 1, numRuns: 300 }
+  const runs = { numRuns: 300 }
 
   it('every envelope arrives equal, also as a Buffer or an ArrayBuffer', () => {
     fc.assert(
@@ -91,7 +92,7 @@ describe('the codec of envelopes', () => {
         expect(decodeEnvelope(Buffer.from(bytes))).toEqual(envelope)
         expect(decodeEnvelope(bytes.slice().buffer)).toEqual(envelope)
       }),
-      seeded,
+      runs,
     )
   })
 
@@ -107,7 +108,7 @@ describe('the codec of envelopes', () => {
         const decoded = decodeEnvelope(bytes)
         if ('message' in decoded) expect(encodeEnvelope(decoded)).toEqual(bytes)
       }),
-      seeded,
+      runs,
     )
     expect(decodeEnvelope('text' as never)).toHaveProperty('reason')
   })

@@ -1,3 +1,4 @@
+// @module-tag search
 import fc from 'fast-check'
 import { concatMap, map, pipe, take, timer, VirtualTimeScheduler } from 'rxjs'
 import { describe, expect, it } from 'vitest'

@@ -1,3 +1,4 @@
+// @module-tag search
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -5,7 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { afterAll, describe, expect, it } from 'vitest'
 import { LAST_RELEASE, type Release } from '../../tools/rig/released.ts'
 import { importWithDriver } from '../e2e/oldSqlite.ts'
-import { RELEASE, releaseUnless } from '../support/releaseTier.ts'
+import { LONG, longUnless, RELEASE } from '../support/releaseTier.ts'
 import { removeDirectory } from '../support/removeDirectory.ts'
 import { BREAKS_OF_08, runsOn07 } from './behaviour/breaksOf08.ts'
 import { BREAKS, OTHER_CHANGES } from './behaviour/changesOf07.ts'
@@ -16,6 +17,7 @@ import * as today from './behaviour/library.ts'
 import type { Library } from './behaviour/machine.ts'
 import type { Program } from './behaviour/program.ts'
 import { generateServices } from './behaviour/services/generate.ts'
+import { seedsOf } from '../support/searches.ts'
 
 const LIBRARY = fileURLToPath(new URL('behaviour/library.ts', import.meta.url))
 const [IN_SAMPLE, IN_RELEASE] = [25, 400]
@@ -72,12 +74,16 @@ describe(`this tree and ${LAST_RELEASE}`, async () => {
     ['program', generate, IN_SAMPLE, IN_RELEASE],
     ['program with jobs', generateServices, SERVICES_IN_SAMPLE, SERVICES_IN_RELEASE],
   ] as const)
-    for (const [i, seed] of seedsFrom(Number(process.env.SEED ?? 1), inRelease).entries())
-      it(`behave alike in the ${kind} of seed ${seed}`, releaseUnless(i < inSample), async () => {
-        const report = await compare(releases, programOf(seed), corrections)
-        if (report !== undefined)
-          expect.fail(`SEED=${seed} differs from ${LAST_RELEASE}:\n${report}`)
-      })
+    for (const [i, seed] of seedsOf(inRelease).entries())
+      it(
+        `behave alike in the ${kind} of seed ${seed}`,
+        i < inSample ? longUnless(i < inSample / 4) : RELEASE,
+        async () => {
+          const report = await compare(releases, programOf(seed), corrections)
+          if (report !== undefined)
+            expect.fail(`SEED=${seed} differs from ${LAST_RELEASE}:\n${report}`)
+        },
+      )
 
   it.for(corrections)('still differ by the correction: $name', RELEASE, async (correction) => {
     const programs = [
@@ -109,7 +115,7 @@ describe('0.7 and 0.6', () => {
       .map(generate)
       .filter(({ options }) => options.pureQueries === undefined)
 
-  it.for(Object.values(BREAKS))('the sample finds that $name', async (change) => {
+  it.for(Object.values(BREAKS))('the sample finds that $name', LONG, async (change) => {
     expect(await findNeedOf(change, changes, await load(), programsOf06(IN_SAMPLE))).toBeDefined()
   })
 

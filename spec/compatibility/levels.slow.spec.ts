@@ -10,6 +10,7 @@ import { insert, Server, startAll, threeServers } from '../adapters/machine/serv
 import { oldLibrary } from '../e2e/oldSqlite.ts'
 import type { Release } from '../../tools/rig/released.ts'
 import { levelOf } from '../support/levelOf.ts'
+import { longUnless } from '../support/releaseTier.ts'
 
 const RELEASES: readonly Release[] = ['0.2', '101af34', '620b42d']
 const REFUSAL = new RegExp(`version 3[\\d.]+|format ${LATEST_LEVEL + 1}.*upgrade rxraft`)
@@ -49,68 +50,69 @@ function reducers(members: readonly string[], machineOptions: object = {}) {
   return { start, pass, storages }
 }
 
-describe.each(RELEASES)('beside %s', (release) => {
-  it.each([
-    ['log', {}],
-    ['log', { version: 7, clock: true }],
-    ['snapshot', { version: 7 }],
-  ])("a rollback stops at a new reducer's %s, and harms nothing: %j", async (kind, options) => {
-    const { raft: old } = await oldLibrary(release)
-    const { start, pass } = reducers(['a'], options)
-    const first = start('a')
-    pass()
-    expect(first.add(1)).toBe(1)
-    if (kind === 'snapshot') first.node.snapshot().subscribe()
-    pass()
-    first.running.unsubscribe()
+for (const release of RELEASES)
+  describe(`beside ${release}`, longUnless(release === '0.2'), () => {
+    it.each([
+      ['log', {}],
+      ['log', { version: 7, clock: true }],
+      ['snapshot', { version: 7 }],
+    ])("a rollback stops at a new reducer's %s, and harms nothing: %j", async (kind, options) => {
+      const { raft: old } = await oldLibrary(release)
+      const { start, pass } = reducers(['a'], options)
+      const first = start('a')
+      pass()
+      expect(first.add(1)).toBe(1)
+      if (kind === 'snapshot') first.node.snapshot().subscribe()
+      pass()
+      first.running.unsubscribe()
 
-    const rolledBack = start('a', old)
-    pass()
-    expect(rolledBack.failure).toMatchObject({ code: 'unknown-version' })
-    expect(String(rolledBack.failure)).toMatch(REFUSAL)
+      const rolledBack = start('a', old)
+      pass()
+      expect(rolledBack.failure).toMatchObject({ code: 'unknown-version' })
+      expect(String(rolledBack.failure)).toMatch(REFUSAL)
 
-    const again = start('a')
-    pass()
-    expect([again.add(2), levelOf(again.node)]).toEqual([3, LATEST_LEVEL])
-    expect(await firstValueFrom(again.node.status$)).toMatchObject({
-      machineVersion: 'version' in options ? 7 : 0,
+      const again = start('a')
+      pass()
+      expect([again.add(2), levelOf(again.node)]).toEqual([3, LATEST_LEVEL])
+      expect(await firstValueFrom(again.node.status$)).toMatchObject({
+        machineVersion: 'version' in options ? 7 : 0,
+      })
+    })
+
+    it.each(['log', 'database'])('a rollback stops at a new %s of SQLite', async (kind) => {
+      const server = new Server('a', 'libsql')
+      await server.start()
+      await server.node.apply(insert(1))
+      await server.stop()
+      if (kind === 'log') server.removeDatabase()
+      await server.start({ library: await oldLibrary(release) })
+      expect(String(await server.failure)).toMatch(REFUSAL)
+      await server.start()
+      expect(await server.select()).toEqual([{ v: 1 }])
+    })
+
+    it('a member that takes part in the first election keeps the cluster at its level', async () => {
+      const { raft: old } = await oldLibrary(release)
+      const { start, pass } = reducers([...'abc'])
+      const [a, b, c] = [start('a'), start('b'), start('c', old)]
+      pass()
+      expect(await firstValueFrom(a.node.role$)).toMatchObject({ role: 'leader' })
+      expect([a.add(1), levelOf(b.node), c.failure]).toEqual([1, 0, undefined])
+    })
+
+    it('a member that starts after the first election stops, and follows once it is upgraded', async () => {
+      const { raft: old } = await oldLibrary(release)
+      const { start, pass } = reducers([...'abc'])
+      const [a] = [start('a'), start('b')]
+      pass()
+      const late = start('c', old)
+      expect(a.add(1)).toBe(1)
+      expect(late.failure).toMatchObject({ code: 'unknown-version', index: 1 })
+      const c = start('c')
+      pass()
+      expect([levelOf(c.node), c.failure]).toEqual([LATEST_LEVEL, undefined])
     })
   })
-
-  it.each(['log', 'database'])('a rollback stops at a new %s of SQLite', async (kind) => {
-    const server = new Server('a', 'libsql')
-    await server.start()
-    await server.node.apply(insert(1))
-    await server.stop()
-    if (kind === 'log') server.removeDatabase()
-    await server.start({ library: await oldLibrary(release) })
-    expect(String(await server.failure)).toMatch(REFUSAL)
-    await server.start()
-    expect(await server.select()).toEqual([{ v: 1 }])
-  })
-
-  it('a member that takes part in the first election keeps the cluster at its level', async () => {
-    const { raft: old } = await oldLibrary(release)
-    const { start, pass } = reducers([...'abc'])
-    const [a, b, c] = [start('a'), start('b'), start('c', old)]
-    pass()
-    expect(await firstValueFrom(a.node.role$)).toMatchObject({ role: 'leader' })
-    expect([a.add(1), levelOf(b.node), c.failure]).toEqual([1, 0, undefined])
-  })
-
-  it('a member that starts after the first election stops, and follows once it is upgraded', async () => {
-    const { raft: old } = await oldLibrary(release)
-    const { start, pass } = reducers([...'abc'])
-    const [a] = [start('a'), start('b')]
-    pass()
-    const late = start('c', old)
-    expect(a.add(1)).toBe(1)
-    expect(late.failure).toMatchObject({ code: 'unknown-version', index: 1 })
-    const c = start('c')
-    pass()
-    expect([levelOf(c.node), c.failure]).toEqual([LATEST_LEVEL, undefined])
-  })
-})
 
 describe('beside 0.3', () => {
   it('a new SQLite cluster with such a voter has its rules', async () => {

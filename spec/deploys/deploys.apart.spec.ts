@@ -5,4 +5,5 @@ import { describeCells } from './describeCells.ts'
 // DEPLOYS='adds an index | table part | snapshots | new disks' runs one cell, and DEPLOYS='| SQLite | | lone' many.
 const pattern = process.env['DEPLOYS']
 
-describeCells(pattern === undefined ? thinOut(SAMPLE) : cellsMatching(pattern))
+if (pattern === undefined) describeCells(thinOut(SAMPLE), 9)
+else describeCells(cellsMatching(pattern))

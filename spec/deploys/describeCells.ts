@@ -6,6 +6,7 @@ import { removeDirectory } from '../support/removeDirectory.ts'
 import { labelOf, outcomeOf, sqliteLast, type Cell } from './cells.ts'
 import { Deployment } from './deployment.ts'
 import { expectLaw } from './law.ts'
+import { longUnless } from '../support/releaseTier.ts'
 
 /** Returns the cluster of a cell, which ends with the current test. */
 export function deploymentFor(cell: Cell): Deployment {
@@ -18,9 +19,11 @@ export function deploymentFor(cell: Cell): Deployment {
   return deployment
 }
 
-/** Adds a test for each cell. Its name has the form that the variable `DEPLOYS` takes. */
-export function describeCells(cells: readonly Cell[]): void {
+/** Adds a test for each cell. Its name has the form that the variable `DEPLOYS` takes. `stride` is that of `itSampled`. */
+export function describeCells(cells: readonly Cell[], stride = 1): void {
   // Each restart of libsql collects garbage, which discards the optimized code that the other cells gain from.
-  for (const cell of sqliteLast(cells))
-    it(`${outcomeOf(cell)}: ${labelOf(cell)}`, () => expectLaw(deploymentFor(cell)))
+  for (const [i, cell] of sqliteLast(cells).entries())
+    it(`${outcomeOf(cell)}: ${labelOf(cell)}`, longUnless(i % stride === 0), () =>
+      expectLaw(deploymentFor(cell)),
+    )
 }

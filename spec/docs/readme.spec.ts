@@ -12,6 +12,7 @@ import {
 } from './blocks.ts'
 import { completed, CONTEXT } from './context.ts'
 import { run, typeErrors } from './run.ts'
+import { longUnless } from '../support/releaseTier.ts'
 
 const blocks = documents().flatMap((file) => blocksOf(file).map(completed))
 const runnable = blocks.filter(isRunnable).map((block) => ({ ...block, at: at(block) }))
@@ -49,11 +50,16 @@ describe('examples', () => {
     expect(typeErrors([...runnable, ...fragments], CONTEXT)).toEqual([])
   })
 
-  it.each(runnable)('an example runs, prints what it says, and ends: $at', async ({ code }) => {
-    const result = await run(code)
-    expect(result, result.stderr).toMatchObject({ code: 0 })
-    expect(missingLines(expectedLines(code), result.stdout), result.stdout).toEqual([])
-  })
+  for (const { code, file, at } of runnable)
+    it(
+      `an example runs, prints what it says, and ends: ${at}`,
+      longUnless(/^(README|docs\/guide)/.test(file)),
+      async () => {
+        const result = await run(code)
+        expect(result, result.stderr).toMatchObject({ code: 0 })
+        expect(missingLines(expectedLines(code), result.stdout), result.stdout).toEqual([])
+      },
+    )
 })
 
 describe('commands', () => {

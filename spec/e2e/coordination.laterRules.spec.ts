@@ -57,7 +57,7 @@ itSampled(
     [5, 9],
     [5, 10],
   ] as const,
-  2,
+  4,
 )(
   "under the rules %i, today's commands give the bytes of their release: seed %i",
   ([rules, seed]) => {
@@ -74,7 +74,7 @@ itSampled(
   },
 )
 
-it.each([1, 2, 3] as const)('so does a backlog of timers: rules %i', (rules) => {
+itSampled([3, 2, 1] as const, 3)('so does a backlog of timers: rules %i', (rules) => {
   const machine = MACHINES[rules]
   let [theirs, ours, index] = [machine.initial, own.initial, 0]
   const apply = (command: today.CoordinationCommand) => {

@@ -4,7 +4,7 @@ import { startNode } from '../../tools/rig/child.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
 import { newDirectory } from '../extensions/replica/support.ts'
 import { forTest } from '../support/forTest.ts'
-import { RELEASE, releaseUnless } from '../support/releaseTier.ts'
+import { LONG, RELEASE } from '../support/releaseTier.ts'
 import type { Kind } from './fullHeap/replica.ts'
 import { fill, replicas, whenReady, type Running } from './fullHeap/replicas.ts'
 
@@ -27,9 +27,11 @@ const whenAccepted = (replica: Running, kind: Kind, from: number) =>
 const CELLS = [64, 256].flatMap((heap) => KINDS.map((kind) => [heap, kind, false] as const))
 
 for (const [heap, kind, inThread] of [...CELLS, [64, 'wide rows', true] as const]) {
+  // Even the cheapest cell takes over a minute of processor time.
+  const tier = heap === 64 && kind === 'wide rows' && !inThread ? LONG : RELEASE
   it(
     `three heaps of ${heap} MiB${inThread ? ' in threads' : ''} refuse more ${kind}, restart, replace a disk, and go on after deletes`,
-    { ...releaseUnless(heap === 64 && kind === 'wide rows' && !inThread), timeout: TIMEOUT },
+    { ...tier, timeout: TIMEOUT },
     async () => {
       const { start, startAll, processes } = await replicas([heap, heap, heap], inThread)
       const first = await startAll()

@@ -16,7 +16,7 @@ import { exportEverything } from './inferredTypes.ts'
 import { addDriver, emptyApplication, installPackage } from './installed.ts'
 import { node } from './npm.ts'
 import { operateShop } from './operateShop.ts'
-import { itSampled } from '../support/releaseTier.ts'
+import { itSampled, LONG } from '../support/releaseTier.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'rxraft-install-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }))
@@ -72,19 +72,18 @@ describe('the packed package', { timeout: 240_000 }, () => {
     expect(await ask('get', 'greeting')).toBe('hello')
   })
 
-  it.each([
-    ['node10', ts.ModuleKind.CommonJS, ts.ModuleResolutionKind.Node10],
-    ['node16', ts.ModuleKind.Node16, ts.ModuleResolutionKind.Node16],
-  ])(
-    'the package has types for `moduleResolution: %s`',
-    { timeout: 120_000 },
-    (_, module, moduleResolution) => {
-      const program = compile(join(app, 'types.ts'), TYPES, { module, moduleResolution })
-      expect(ts.getPreEmitDiagnostics(program).map(explain)).toEqual([])
-    },
-  )
+  itSampled(
+    [
+      ['node16', ts.ModuleKind.Node16, ts.ModuleResolutionKind.Node16],
+      ['node10', ts.ModuleKind.CommonJS, ts.ModuleResolutionKind.Node10],
+    ] as const,
+    2,
+  )('the package has types for `moduleResolution: %s`', ([, module, moduleResolution]) => {
+    const program = compile(join(app, 'types.ts'), TYPES, { module, moduleResolution })
+    expect(ts.getPreEmitDiagnostics(program).map(explain)).toEqual([])
+  })
 
-  it('a project with `declaration: true` can export whatever the package returns', () => {
+  it('a project with `declaration: true` can export whatever the package returns', LONG, () => {
     const file = join(app, 'everything.cts')
     const program = compile(file, IMPORTS, { skipLibCheck: false })
     const ours = program
@@ -111,8 +110,9 @@ describe('the packed package', { timeout: 240_000 }, () => {
     })
 
     // The other kinds of state are in `install.release.spec.ts`.
-    it('shows its dashboard, and returns from a backup after losing all disks: parts', () =>
-      operateShop(app, 'parts', open))
+    it('shows its dashboard, and returns from a backup after losing all disks: parts', LONG, () =>
+      operateShop(app, 'parts', open),
+    )
   })
 
   /** Each bundle runs in a folder from which Node.js finds no rxraft. */
@@ -134,7 +134,7 @@ describe('the packed package', { timeout: 240_000 }, () => {
     ['esbuild', '.mjs', true],
     ['Vite', '.mjs', true],
   ] as const
-  itSampled(bundles, 3)(
+  itSampled(bundles, 4)(
     'a server bundled by %s as %s (minified: %s) runs the dashboard, jobs and SQLite',
     async ([tool, extension, minify]) => {
       const bundle = { ...bundleOf('server.js', 'notes.js', 'machine.js'), extension, minify }
@@ -152,7 +152,7 @@ describe('the packed package', { timeout: 240_000 }, () => {
     },
   )
 
-  itSampled(bundles, 3)(
+  itSampled(bundles, 4)(
     'a server and a client bundled by %s as %s (minified: %s) use WebSockets without any package',
     async ([tool, extension, minify]) => {
       const bundle = { ...bundleOf('sockets.js'), extension, minify }

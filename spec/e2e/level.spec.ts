@@ -13,6 +13,7 @@ import { temporaryDirectories } from '../adapters/storage/directories.ts'
 import { SHOW_ERRORS, startNode } from '../../tools/rig/child.ts'
 import { forTest } from '../support/forTest.ts'
 import { lacksBrowser, shows, useBrowser } from './browser/dashboard.ts'
+import { itOfVariant } from '../support/releaseTier.ts'
 
 const directory = temporaryDirectories()
 
@@ -44,7 +45,7 @@ describe('level on LevelDB', () => {
   const sublevel = () => database.sublevel(String(count++), { valueEncoding: 'json' })
   afterAll(() => database.close())
 
-  storageLaws(it, () => pipe(identity, level(sublevel())))
+  storageLaws(itOfVariant, () => pipe(identity, level(sublevel())))
 
   it('waits for the disk with each write, and leaves other keys alone', async () => {
     const own = sublevel()

@@ -1,3 +1,4 @@
+// @module-tag search
 import fc from 'fast-check'
 import { crc32 } from 'node:zlib'
 import { afterEach, describe, expect, it, vi } from 'vitest'
@@ -7,6 +8,7 @@ import { MessageWriter } from '../../adapters/transport/tcp/messageWriter.ts'
 import { Arena } from '../../lib/protocol/support/arena.ts'
 import { anyMessage } from '../adapters/transport/messages.ts'
 import { damage, damaged } from './anything.ts'
+import { runsOf } from '../support/searches.ts'
 
 const LIMIT = 4096
 
@@ -78,7 +80,7 @@ describe('frames from an unknown sender', () => {
         read(bytes, size)
         read(resealed(bytes), size)
       }),
-      { numRuns: 2_000 },
+      { numRuns: runsOf(2_000) },
     )
     expect(largest()).toBeLessThanOrEqual(Math.max(LIMIT, 64 * 1024))
     expect(largest()).toBeGreaterThan(0)
@@ -105,7 +107,7 @@ describe('frames from an unknown sender', () => {
           }
         },
       ),
-      { numRuns: 2_000 },
+      { numRuns: runsOf(2_000) },
     )
     expect(legal).toBeGreaterThan(20)
     expect(largest()).toBeLessThanOrEqual(1 << 20)

@@ -1,8 +1,10 @@
+// @module-tag search
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { decodeIdentity, encodeIdentity } from '../../adapters/transport/tcp/clusterIdentity.ts'
 import { decodeHello, decodeNumber, decodeText, encodeHello } from '../../adapters/net/hello.ts'
 import { damage, damaged } from './anything.ts'
+import { runsOf } from '../support/searches.ts'
 
 it('random bytes as an identity are decoded or refused, without an unexpected error [F55] [F57]', () => {
   const id = fc.option(fc.stringMatching(/^[0-9a-f]{32}$/), { nil: undefined })
@@ -18,7 +20,7 @@ it('random bytes as an identity are decoded or refused, without an unexpected er
       if ('type' in decoded) expect(decoded.reason).toMatch(/^identity: /)
       else expect(encodeIdentity(decoded)).toEqual(new Uint8Array(head))
     }),
-    { numRuns: 2_000 },
+    { numRuns: runsOf(2_000) },
   )
 })
 
@@ -35,7 +37,7 @@ describe('a hello from an unknown sender', () => {
         expect(decodeNumber(bytes)).toBeGreaterThanOrEqual(-1)
         expect(['string', 'undefined']).toContain(typeof decodeText(bytes))
       }),
-      { numRuns: 2_000 },
+      { numRuns: runsOf(2_000) },
     )
   })
 
@@ -48,7 +50,7 @@ describe('a hello from an unknown sender', () => {
         const decoded = decodeHello(bytes)
         if (!('type' in decoded)) expect(encodeHello(decoded)).toEqual(bytes)
       }),
-      { numRuns: 2_000 },
+      { numRuns: runsOf(2_000) },
     )
   })
 })

@@ -1,7 +1,9 @@
+// @module-tag search
 import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { ask, start, stopAll, type Running } from '../kv/support.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
+import { runsOf } from '../support/searches.ts'
 
 let store: Running
 
@@ -44,7 +46,7 @@ describe('hostile keys and values', () => {
         expect((await ask(store.url, at, { method: 'DELETE' })).status).toBe(200)
         expect((await store.ask(at)).status).toBe(404)
       }),
-      { numRuns: 60 },
+      { numRuns: runsOf(60) },
     )
     expect(((await store.ask('/kv')).json as { items: unknown[] }).items).toEqual([])
     expect(Object.keys(Object.prototype)).toEqual([])

@@ -1,8 +1,10 @@
+// @module-tag search
 import fc from 'fast-check'
 import { connect } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { ask, start, stopAll, type Running } from '../kv/support.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
+import { runsOf } from '../support/searches.ts'
 
 let store: Running
 
@@ -34,7 +36,7 @@ describe('hostile requests', () => {
         const reply = await ask(store.url, to + query, { method: how, headers: said })
         expect(ANSWERS, `${how} ${to} ${reply.text}`).toContain(reply.status)
       }),
-      { numRuns: 150 },
+      { numRuns: runsOf(150) },
     )
   })
 
@@ -43,7 +45,7 @@ describe('hostile requests', () => {
       fc.asyncProperty(fc.uint8Array({ minLength: 1, maxLength: 300 }), async (bytes) => {
         await sendBytes(bytes)
       }),
-      { numRuns: 60 },
+      { numRuns: runsOf(60) },
     )
     expect((await store.put('alive', 'yes')).status).toBe(200)
   })

@@ -1,3 +1,4 @@
+// @module-tag search
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { DiskLost, InvariantError } from '../../lib/protocol/errors.ts'
@@ -10,6 +11,7 @@ import {
   type Server,
 } from '../lib/protocol/harness/server.ts'
 import { past, turns } from './turns.ts'
+import { runsOf } from '../support/searches.ts'
 
 const roles: Readonly<Record<string, () => Server>> = {
   follower: () => follower(past),
@@ -54,7 +56,7 @@ describe('a server under random messages', () => {
             expect(server.state.commitIndex).toBeLessThanOrEqual(server.state.log.lastIndex)
           }
         }),
-        { numRuns: 1_000 },
+        { numRuns: runsOf(1_000) },
       )
     },
   )

@@ -1,3 +1,4 @@
+// @module-tag search
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { decode, headLength, validateOutgoing, writeHead } from '../../adapters/transport/codec.ts'
@@ -7,6 +8,7 @@ import type { Message } from '../../lib/protocol/messages.ts'
 import { follower, leader } from '../lib/protocol/harness/server.ts'
 import { anything } from './anything.ts'
 import { past, turns } from './turns.ts'
+import { runsOf } from '../support/searches.ts'
 
 describe('a server under random messages', () => {
   it('a server drops and counts messages from itself, from unknown servers, and for other servers [F58]', () => {
@@ -42,7 +44,7 @@ describe('a server under random messages', () => {
           }
         }
       }),
-      { numRuns: 1_000 },
+      { numRuns: runsOf(1_000) },
     )
   })
 })
@@ -64,7 +66,7 @@ describe('messages that pass the codec', () => {
         expect(arrived.type === 'malformed').toBe(!isLegal)
         if (isLegal) expect(arrived).toEqual(message)
       }),
-      { numRuns: 2_000 },
+      { numRuns: runsOf(2_000) },
     )
   })
 })

@@ -1,6 +1,8 @@
+// @module-tag search
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { decodeBody, readHeader, readRecord } from '../../adapters/storage/file/log/record.ts'
+import { runsOf } from '../support/searches.ts'
 
 describe('damaged records', () => {
   const bytes = fc.uint8Array({ maxLength: 300 })
@@ -17,7 +19,7 @@ describe('damaged records', () => {
         expect(readRecord(buffer, at)).toBeUndefined()
         expect(() => readHeader(buffer, at)).not.toThrow()
       }),
-      { numRuns: 2_000 },
+      { numRuns: runsOf(2_000) },
     )
   })
 
@@ -35,7 +37,7 @@ describe('damaged records', () => {
           expect(error).toBeInstanceOf(RangeError)
         }
       }),
-      { numRuns: 3_000 },
+      { numRuns: runsOf(3_000) },
     )
   })
 })

@@ -1,3 +1,4 @@
+// @module-tag search
 import fc from 'fast-check'
 import { crc32 } from 'node:zlib'
 import { describe, expect, it } from 'vitest'
@@ -15,6 +16,7 @@ import {
   saveAll,
 } from '../../extensions/testing/laws/storage/run.ts'
 import { damage, damaged } from './anything.ts'
+import { runsOf } from '../support/searches.ts'
 
 const directory = temporaryDirectories()
 const FIRST = '00000001.log'
@@ -89,7 +91,7 @@ describe('damaged segments', () => {
       fc.asyncProperty(fc.uint8Array({ maxLength: 6000 }), async (bytes) => {
         expect(await recovered({ [FIRST]: bytes })).toBeUndefined()
       }),
-      { numRuns: 300 },
+      { numRuns: runsOf(300) },
     )
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(256 << 20)
   })
@@ -105,7 +107,7 @@ describe('damaged segments', () => {
         if (found === undefined) return
         expect([[], ...logs]).toContainEqual(entriesOf(found.batches))
       }),
-      { numRuns: 1_500 },
+      { numRuns: runsOf(1_500) },
     )
   })
 
@@ -136,7 +138,7 @@ describe('damaged segments', () => {
           }
         },
       ),
-      { numRuns: 1_500 },
+      { numRuns: runsOf(1_500) },
     )
     expect(read).toBeGreaterThan(10)
   })
@@ -154,7 +156,7 @@ describe('damaged segments', () => {
       fc.asyncProperty(names, async (all) => {
         await recovered(Object.fromEntries(all.map((name) => [name, whole])))
       }),
-      { numRuns: 300 },
+      { numRuns: runsOf(300) },
     )
   })
 })

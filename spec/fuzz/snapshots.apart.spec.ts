@@ -1,3 +1,4 @@
+// @module-tag search
 import fc from 'fast-check'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -11,6 +12,7 @@ import { mark, snapshotAt, someBytes } from '../../extensions/testing/laws/stora
 import { temporaryDirectories } from '../adapters/storage/directories.ts'
 import { reopen, save, saveAll } from '../../extensions/testing/laws/storage/run.ts'
 import { damage, damaged } from './anything.ts'
+import { runsOf } from '../support/searches.ts'
 
 const directory = temporaryDirectories()
 const CONTENT = Buffer.from(someBytes(300_000))
@@ -65,7 +67,7 @@ describe('damaged snapshot files', () => {
       fc.asyncProperty(fc.uint8Array({ maxLength: 6000 }), async (bytes) => {
         expect(await contentOf(bytes)).toBeInstanceOf(CorruptLog)
       }),
-      { numRuns: 300 },
+      { numRuns: runsOf(300) },
     ))
 
   it('a damaged snapshot returns only bytes that were written [F18] [F19]', async () => {
@@ -78,7 +80,7 @@ describe('damaged snapshot files', () => {
         const { problems } = await verify(path)
         expect(problems.length > 0).toBe(!whole.equals(bytes))
       }),
-      { numRuns: 300 },
+      { numRuns: runsOf(300) },
     )
   })
 
@@ -100,7 +102,7 @@ describe('damaged snapshot files', () => {
           if (!isTyped) throw error
         }
       }),
-      { numRuns: 500 },
+      { numRuns: runsOf(500) },
     ))
 
   it('the header of a snapshot encodes and decodes its metadata', async () => {

@@ -1,3 +1,4 @@
+// @module-tag search
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { MAX_MARBLES, NO_ACTIVITY, withActivity } from '../../kv/ui/keys/activity.ts'
@@ -28,7 +29,7 @@ describe('the keys page', () => {
       expect(listing.items.map(({ key }) => key)).toEqual(expected.sort())
       expect(expected.length).toBeLessThanOrEqual(PAGE_SIZE)
     })
-    fc.assert(property, { seed: 1, numRuns: 40 })
+    fc.assert(property, { numRuns: 40 })
   })
 
   it('counts the changes of a minute, and keeps only the newest', () => {

@@ -1,3 +1,4 @@
+// @module-tag search
 import { Subject } from 'rxjs'
 import { expect, it } from 'vitest'
 import { propose } from '../../operators/index.ts'

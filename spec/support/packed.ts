@@ -1,7 +1,9 @@
+import { createHash } from 'node:crypto'
 import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   renameSync,
   rmSync,
@@ -19,14 +21,35 @@ export interface Packed {
   readonly files: readonly { readonly path: string; readonly size: number }[]
 }
 
-/** Packs the package once for each build, so that all specs share the tarball. */
+/** Packs the package once for each state of its files, so that all specs share the tarball. */
 export async function packed(): Promise<Packed> {
-  const versions = ['dist/index.js', 'package.json'].map((file) => statSync(file).mtimeMs)
-  const folder = join(CACHE, versions.join('-'))
+  const folder = join(CACHE, stateOfFiles())
   if (!existsSync(folder)) await packInto(folder)
   const report = readFileSync(join(folder, 'report.json'), 'utf8')
   const [made] = JSON.parse(report) as [{ filename: string; files: Packed['files'] }]
   return { path: join(folder, made.filename), files: made.files }
+}
+
+/** Hashes the name and time of each file that npm may pack. */
+function stateOfFiles(): string {
+  const { files } = JSON.parse(readFileSync('package.json', 'utf8')) as { files: string[] }
+  const roots = [
+    'package.json',
+    'README.md',
+    'LICENSE',
+    ...files.filter((path) => !path.startsWith('!')),
+  ]
+  return createHash('sha256').update(roots.flatMap(statesIn).join()).digest('hex').slice(0, 16)
+}
+
+/** Examples write these folders while other specs run, and npm leaves them out. */
+const UNPACKED = ['data', 'node_modules']
+
+function statesIn(path: string): string[] {
+  const stats = statSync(path, { throwIfNoEntry: false })
+  if (!stats?.isDirectory()) return [`${path} ${stats?.mtimeMs}`]
+  const names = readdirSync(path).filter((name) => !UNPACKED.includes(name))
+  return names.sort().flatMap((name) => statesIn(join(path, name)))
 }
 
 async function packInto(folder: string): Promise<void> {

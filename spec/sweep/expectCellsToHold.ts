@@ -6,7 +6,7 @@ import { startNode } from '../../tools/rig/child.ts'
 import { labelOf, type Extent, type Finding, type Report } from './report.ts'
 
 /** Only ends a process that is frozen, so it leaves room for a busy machine. */
-export const LIMIT_MS: Record<Extent, number> = { sample: 600_000, whole: 3_600_000 }
+export const LIMIT_MS: Record<Extent, number> = { few: 600_000, sample: 600_000, whole: 3_600_000 }
 
 const MAIN = fileURLToPath(new URL('./main.ts', import.meta.url))
 

@@ -1,7 +1,7 @@
 // What the sweep's process tells its spec.
 
 /** `sample` meets each member, state and habit, but only some of their combinations. */
-export type Extent = 'sample' | 'whole'
+export type Extent = 'few' | 'sample' | 'whole'
 
 export interface CellName {
   readonly member: string

@@ -12,7 +12,9 @@ interface Selection {
 }
 
 export const select = (extent: Extent, pattern: string | undefined): Selection =>
-  pattern === undefined && extent === 'sample' ? sample() : matching(pattern ?? '')
+  pattern === undefined ? SELECTIONS[extent]() : matching(pattern)
+
+const SELECTIONS: Record<Extent, () => Selection> = { few, sample, whole: () => matching('') }
 
 /** Takes `member | state | habit`. An empty field matches all, and one that ends with `*` all that begin so. */
 function matching(pattern: string): Selection {
@@ -54,5 +56,16 @@ function sample(): Selection {
       counts.set(habit, count + 1)
       return count % HABIT_STRIDE === 0
     },
+  }
+}
+
+const FEW_STRIDE = 11
+
+function few(): Selection {
+  const all = sample()
+  let pairs = 0
+  return {
+    ...all,
+    hasPair: (member, state) => all.hasPair(member, state) && pairs++ % FEW_STRIDE === 0,
   }
 }

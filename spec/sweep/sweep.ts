@@ -64,7 +64,7 @@ export async function sweep(extent: Extent, pattern: string | undefined): Promis
           await run(member, state, habit, plain)
     }
   }
-  if (pattern === undefined)
+  if (pattern === undefined && extent !== 'few')
     gaps.push(...unusedRows(), ...(extent === 'whole' ? unusedExemptions() : []))
   const distinct = (names: readonly string[]) => new Set(names).size
   const counts = {

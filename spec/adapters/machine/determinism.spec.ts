@@ -1,3 +1,4 @@
+// @module-tag search
 import fc from 'fast-check'
 import { SqlError } from 'rxraft/machine/sqlite'
 import { describe, expect, it } from 'vitest'

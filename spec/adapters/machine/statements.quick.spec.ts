@@ -1,3 +1,4 @@
+// @module-tag search
 import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import { ConstraintViolated, SqlError, type Database, type SqlValue } from 'rxraft/machine/sqlite'
@@ -217,7 +218,7 @@ describe.each(drivers)('a command with %s', (driver) => {
       }
       expect(ids()).toEqual(model.sort((a, b) => a - b))
     })
-    fc.assert(property, { seed: 1, numRuns: 30 })
+    fc.assert(property, { numRuns: 30 })
   })
 
   it('runs once beside a command that throws before it writes', () => {

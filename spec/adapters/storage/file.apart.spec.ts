@@ -34,7 +34,7 @@ const directory = temporaryDirectories()
 const segmentSize = 1 << 20
 
 describe('file fulfils the contract of a storage', () => {
-  storageLaws(it, () => pipe(identity, file(directory(), { segmentSize })))
+  storageLaws(itOfVariant, () => pipe(identity, file(directory(), { segmentSize })))
 })
 describe('file without fsync fulfils the contract of a storage', () => {
   storageLaws(itOfVariant, () => file(directory(), { unsafeNoFsync: true, segmentSize }))

@@ -1,3 +1,4 @@
+// @module-tag search
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { file } from '../../../adapters/storage/file.ts'
@@ -16,6 +17,7 @@ import {
   run,
   save,
 } from '../../../extensions/testing/laws/storage/run.ts'
+import { runsOf } from '../../support/searches.ts'
 
 const directory = temporaryDirectories()
 const SEGMENT = 16 << 10
@@ -137,7 +139,7 @@ describe('a crash', () => {
           }
         },
       ),
-      { numRuns: 150 },
+      { numRuns: runsOf(150) },
     ))
 })
 

@@ -11,6 +11,7 @@ import { startProcess } from '../../../extensions/testing/laws/storage/otherProc
 import { reopen, run, save, saveAll } from '../../../extensions/testing/laws/storage/run.ts'
 import { temporaryDirectories } from './directories.ts'
 import { storageModule } from './storageModule.ts'
+import { itOfVariant } from '../../support/releaseTier.ts'
 
 const directory = temporaryDirectories()
 const module = await storageModule(
@@ -19,7 +20,7 @@ const module = await storageModule(
 )
 
 describe('lmdb', () => {
-  storageLaws(it, () => pipe(identity, lmdb(directory())), { module })
+  storageLaws(itOfVariant, () => pipe(identity, lmdb(directory())), { module })
 
   it('a new storage waits for one that closes, in a directory with a dot', async () => {
     const path = `${directory()}.a`

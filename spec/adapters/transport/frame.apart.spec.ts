@@ -1,3 +1,4 @@
+// @module-tag search
 import fc from 'fast-check'
 import { readFileSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'

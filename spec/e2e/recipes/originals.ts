@@ -2,10 +2,11 @@
 import { readFileSync } from 'node:fs'
 import fc from 'fast-check'
 import { expect } from 'vitest'
+import { runsOf } from '../../support/searches.ts'
 
 /** `RECIPE_RUNS=20` tries twenty times as many cases. */
 export const runs = (count: number) => ({
-  numRuns: count * Number(process.env['RECIPE_RUNS'] ?? 1),
+  numRuns: runsOf(count) * Number(process.env['RECIPE_RUNS'] ?? 1),
 })
 
 /** The public methods and getters that a class declares itself. */

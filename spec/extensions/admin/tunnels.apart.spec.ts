@@ -1,3 +1,4 @@
+// @module-tag search
 import type { Duplex } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import fc from 'fast-check'
@@ -38,7 +39,7 @@ it('a tunnel delivers its bytes in order, although datagrams are lost, late and 
     await vi.advanceTimersByTimeAsync(30_000)
     expect((await echoed).equals(DATA)).toBe(true)
   })
-  await fc.assert(property, { seed: 1, numRuns: 20 })
+  await fc.assert(property, { numRuns: 20 })
 })
 
 it('a slow reader pauses the writer', async () => {

@@ -1,3 +1,4 @@
+// @module-tag search
 // Where SQLite and coordination meet. Run more seeds with SEEDS=100.
 
 import { filter, firstValueFrom, lastValueFrom } from 'rxjs'
@@ -5,16 +6,18 @@ import { restoreCluster, type DurableMachine, type NestedCommit, type RaftNode }
 import { coordinate, coordination } from 'rxraft/coordination'
 import { memory } from 'rxraft/storage/memory'
 import { seeded, VirtualClock } from 'rxraft/testing'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, onTestFinished } from 'vitest'
 import { temporaryPath } from '../../adapters/machine/support.ts'
 import { NAMES, randomCommand } from './commands.ts'
 import { inMemory, onSqlite, randomProgram, SINCE } from './programs.ts'
 import { record } from './world.ts'
 import { raft } from '../../support/production.ts'
+import { itSampled } from '../../support/releaseTier.ts'
+import { seedsOf } from '../../support/searches.ts'
 
 type Durable = DurableMachine<unknown, unknown, unknown, unknown>
 
-const seeds = Array.from({ length: Number(process.env['SEEDS'] ?? 2) }, (_, i) => i + 1)
+const seeds = seedsOf(Number(process.env['SEEDS'] ?? 2))
 const plain = (value: unknown): unknown => JSON.parse(JSON.stringify(structuredClone(value)))
 
 const QUERIES = [
@@ -49,51 +52,54 @@ async function copyOf(machine: Durable): Promise<Durable> {
   return copy
 }
 
-it.each(seeds)('coordination in SQLite equals coordination in memory: seed %i', async (seed) => {
-  const random = seeded(seed)
-  let [durable, states, index, version] = [await opened(), inMemory.initial, 0, 1]
-  await durable.upgrade!(version)
-  const step = (command: unknown) => {
-    const entry = { index: ++index, term: 1, command }
-    try {
-      const reduced = inMemory.apply(states, command as never, { ...entry, version })
-      const { nested } = reduced as { nested?: NestedCommit[] }
-      states = reduced[0]
-      return { entry, expected: { ok: true, result: reduced[1], nested } }
-    } catch (error) {
-      return { entry, expected: { ok: false, error } }
+itSampled(seeds, 2)(
+  'coordination in SQLite equals coordination in memory: seed %i',
+  async (seed) => {
+    const random = seeded(seed)
+    let [durable, states, index, version] = [await opened(), inMemory.initial, 0, 1]
+    await durable.upgrade!(version)
+    const step = (command: unknown) => {
+      const entry = { index: ++index, term: 1, command }
+      try {
+        const reduced = inMemory.apply(states, command as never, { ...entry, version })
+        const { nested } = reduced as { nested?: NestedCommit[] }
+        states = reduced[0]
+        return { entry, expected: { ok: true, result: reduced[1], nested } }
+      } catch (error) {
+        return { entry, expected: { ok: false, error } }
+      }
     }
-  }
-  const nextCommand = (): unknown =>
-    version < SINCE || random() < 0.4
-      ? randomProgram(random)
-      : [
-          'coordination',
-          randomCommand(states.coordination ?? coordination.coordination.initial, random, 1),
-        ]
-  for (let round = 0; round < 100; round++) {
-    if (round === 3) await durable.upgrade!((version = SINCE))
-    const rules = { 10: 1, 30: 2, 50: 3 }[round]
-    // Commands of one call share a savepoint, and run again if a later one throws.
-    const steps = Array.from({ length: 4 }, (_, i) =>
-      step(rules && i === 0 ? ['coordination', { type: 'upgrade', rules }] : nextCommand()),
-    )
-    const entries = steps.map(({ entry }) => entry)
-    const results = await durable.apply(entries, { version, decode: (i) => entries[i]!.command })
-    expect(plain(results)).toEqual(plain(steps.map(({ expected }) => expected)))
-    if (round % 25 !== 24) continue
-    durable = await copyOf(durable)
-    states = structuredClone([...(inMemory.snapshot(states) as Iterable<unknown>)]).reduce<
-      typeof states
-    >(inMemory.restore, inMemory.initial)
-    for (const query of QUERIES)
-      expect(plain(await durable.query!(query))).toEqual(
-        plain(inMemory.query(states, query as never)),
+    const nextCommand = (): unknown =>
+      version < SINCE || random() < 0.4
+        ? randomProgram(random)
+        : [
+            'coordination',
+            randomCommand(states.coordination ?? coordination.coordination.initial, random, 1),
+          ]
+    for (let round = 0; round < 100; round++) {
+      if (round === 3) await durable.upgrade!((version = SINCE))
+      const rules = { 10: 1, 30: 2, 50: 3 }[round]
+      // Commands of one call share a savepoint, and run again if a later one throws.
+      const steps = Array.from({ length: 4 }, (_, i) =>
+        step(rules && i === 0 ? ['coordination', { type: 'upgrade', rules }] : nextCommand()),
       )
-  }
-})
+      const entries = steps.map(({ entry }) => entry)
+      const results = await durable.apply(entries, { version, decode: (i) => entries[i]!.command })
+      expect(plain(results)).toEqual(plain(steps.map(({ expected }) => expected)))
+      if (round % 25 !== 24) continue
+      durable = await copyOf(durable)
+      states = structuredClone([...(inMemory.snapshot(states) as Iterable<unknown>)]).reduce<
+        typeof states
+      >(inMemory.restore, inMemory.initial)
+      for (const query of QUERIES)
+        expect(plain(await durable.query!(query))).toEqual(
+          plain(inMemory.query(states, query as never)),
+        )
+    }
+  },
+)
 
-it.each(seeds)(
+itSampled(seeds, 2)(
   'every job that stays runs, and then the server writes nothing: seed %i',
   async (seed) => {
     const [random, clock] = [seeded(seed), new VirtualClock()]

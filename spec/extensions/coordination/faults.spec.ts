@@ -1,13 +1,16 @@
+// @module-tag search
 import { map, merge, repeat, retry } from 'rxjs'
 import { coordinate, type Coordinator } from 'rxraft/coordination'
 import { seeded } from 'rxraft/testing'
-import { expect, it } from 'vitest'
+import { expect } from 'vitest'
 import { createWorld, record } from './world.ts'
+import { itSampled } from '../../support/releaseTier.ts'
+import { seedsOf } from '../../support/searches.ts'
 
-const SEEDS = Array.from({ length: Number(process.env['SEEDS'] ?? 3) }, (_, i) => i + 1)
+const SEEDS = seedsOf(Number(process.env['SEEDS'] ?? 3))
 const isAscending = (numbers: number[]) => numbers.every((n, i) => i === 0 || n > numbers[i - 1]!)
 
-it.each(SEEDS)(
+itSampled(SEEDS, 3)(
   'under crashes, partitions and snapshots, no job is lost and nothing is committed twice: seed %i',
   async (seed) => {
     const world = createWorld({

@@ -1,9 +1,11 @@
+// @module-tag search
 // Walks a year, and compares the times of expressions with what a clock on the wall shows.
 
 import { seeded } from 'rxraft/testing'
 import { expect, it } from 'vitest'
 import { Timetable } from '../../../extensions/coordination/client/timetable.ts'
 import { itSampled } from '../../support/releaseTier.ts'
+import { FIRST_SEED } from '../../support/searches.ts'
 
 const STEP = 15 * 60_000
 const DAY = 86_400_000
@@ -51,7 +53,7 @@ itSampled(
   ],
   3,
 )('each fixed time of day comes once in $timeZone in $year', ({ timeZone, year }) => {
-  const random = seeded(Number(process.env['SEED'] ?? 1) + timeZone.length)
+  const random = seeded(FIRST_SEED + timeZone.length)
   const some = (...items: number[]) => items.filter(() => random() < 0.5)
   const quarters = yearIn(timeZone, year)
   for (const [minutes, hours] of [

@@ -1,3 +1,4 @@
+// @module-tag search
 // Simulates changes that race with firings, under crashes, partitions and snapshots. A model then reads the log.
 
 import { merge } from 'rxjs'
@@ -6,8 +7,9 @@ import { seeded } from 'rxraft/testing'
 import { expect } from 'vitest'
 import { createWorld, record } from './world.ts'
 import { itSampled } from '../../support/releaseTier.ts'
+import { seedsOf } from '../../support/searches.ts'
 
-const SEEDS = Array.from({ length: Number(process.env['SEEDS'] ?? 4) }, (_, i) => i + 1)
+const SEEDS = seedsOf(Number(process.env['SEEDS'] ?? 4))
 
 function simulate(seed: number) {
   const world = createWorld({

@@ -1,8 +1,10 @@
+// @module-tag search
 import fc from 'fast-check'
 import { msgpack } from 'rxraft'
 import { describe, expect, it } from 'vitest'
 import { commandCodec, resultCodec } from '../../../kv/store/codec.ts'
 import type { Command, Condition, Ttl, Result, Write } from '../../../kv/store/types.ts'
+import { runsOf } from '../../support/searches.ts'
 
 const key = fc.oneof(
   fc.string({ maxLength: 40 }),
@@ -59,7 +61,7 @@ describe('encoded commands', () => {
         const { all, start, end } = within(bytes)
         expect(plain(codec.decodeWithin!(all, start, end))).toEqual(plain(any.decode(expected)))
       }),
-      { numRuns: 2_000 },
+      { numRuns: runsOf(2_000) },
     )
   })
 
@@ -89,7 +91,7 @@ describe('encoded commands', () => {
         expect(outcome(() => codec.decode(damaged))).toEqual(expected)
         expect(outcome(() => codec.decodeWithin!(all, start, end))).toEqual(expected)
       }),
-      { numRuns: 5_000 },
+      { numRuns: runsOf(5_000) },
     )
   })
 
@@ -143,7 +145,7 @@ describe('encoded results', () => {
         expect(codec.decode(bytes)).toEqual(result)
         expect(codec.decodeWithin!(all, start, end)).toEqual(result)
       }),
-      { numRuns: 1_000 },
+      { numRuns: runsOf(1_000) },
     )
   })
 

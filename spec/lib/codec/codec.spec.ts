@@ -1,3 +1,4 @@
+// @module-tag search
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { message, msgpack, structuredCodec, type Codec } from '../../../lib/codec.ts'
@@ -9,7 +10,7 @@ const codecs: readonly (readonly [string, Codec<unknown>])[] = [
   ['messages', message('result')],
   ['states', structuredCodec()],
 ]
-const runs = { numRuns: 100, seed: 15, endOnFailure: true }
+const runs = { numRuns: 100, endOnFailure: true }
 
 /** `encode` lends its memory out for good, and what it gives must not be more than the value. */
 const sent = (codec: Codec<unknown>, value: unknown): unknown =>

@@ -1,14 +1,16 @@
+// @module-tag search
 import { pathToFileURL } from 'node:url'
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import * as current from '../../../lib/codec.ts'
 import { released } from '../../../tools/rig/released.ts'
 import { anything, plain } from './values.ts'
+import { runsOf } from '../../support/searches.ts'
 
 const { href } = pathToFileURL(await released('operators/codec.ts', '0.2'))
 const earlier = (await import(href)) as typeof current
 
-const runs = { numRuns: Number(process.env['CODEC_RUNS'] ?? 60), seed: 26, endOnFailure: true }
+const runs = { numRuns: runsOf(Number(process.env['CODEC_RUNS'] ?? 60)), endOnFailure: true }
 const value = fc.oneof(anything, plain, fc.jsonValue({ maxDepth: 4 }))
 
 const shapes = Array.from({ length: 200 }, (_, i) => ({ [`field${i % 70}`]: i }))

@@ -1,3 +1,4 @@
+// @module-tag search
 import { Session } from 'node:inspector/promises'
 import type { HeapProfiler } from 'node:inspector'
 import { pathToFileURL } from 'node:url'
@@ -10,11 +11,12 @@ import { Table } from '../../../lib/table/index.ts'
 import { released } from '../../../tools/rig/released.ts'
 import { collectGarbage } from '../../support/memory.ts'
 import { anything, plain } from './values.ts'
+import { runsOf } from '../../support/searches.ts'
 
 const { href } = pathToFileURL(await released('lib/codec/statePieces.ts', '0.7'))
 const earlier = (await import(href)) as typeof current
 
-const runs = { numRuns: Number(process.env['CODEC_RUNS'] ?? 60), seed: 104, endOnFailure: true }
+const runs = { numRuns: runsOf(Number(process.env['CODEC_RUNS'] ?? 60)), endOnFailure: true }
 
 const written = ({ encodePiece }: typeof current, piece: unknown): string[] =>
   Array.from(encodePiece(piece), (bytes) => Buffer.from(bytes).toString('base64'))

@@ -1,3 +1,4 @@
+// @module-tag search
 import { expect, it } from 'vitest'
 import { seeded } from '../../../extensions/testing/seeded.ts'
 import { namingEntry } from '../../../lib/protocol/entries/naming.ts'
@@ -9,9 +10,9 @@ import type { Step } from '../../../lib/protocol/turn.ts'
 import { sumOf } from './harness/disk.ts'
 import { batchOf, logOf } from './harness/entries.ts'
 import { candidate, follower, leader, proposal, type Fact, type Server } from './harness/server.ts'
+import { runsOf, seedsOf } from '../../support/searches.ts'
 
-const FIRST_SEED = Number(process.env['SEED'] ?? 0)
-const SEEDS = Number(process.env['MESSAGE_RUNS'] ?? 600)
+const SEEDS = runsOf(Number(process.env['MESSAGE_RUNS'] ?? 600))
 
 type Pick = <T>(...choices: T[]) => T
 
@@ -103,7 +104,7 @@ const cases = Object.entries({ follower, candidate, leader }).flatMap(([role, st
 it.each(cases)('no message makes a $role with $disk break an invariant', ({ start, past }) => {
   const broken: string[] = []
   let steps = 0
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
+  for (const seed of seedsOf(SEEDS)) {
     const random = seeded(seed)
     const pick: Pick = (...choices) => choices[Math.floor(random() * choices.length)]!
     const server = start({ ...past, shortcuts: pick(true, false), forward: true })

@@ -1,3 +1,4 @@
+// @module-tag search
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { lastIndexOf, skip, slice, type Batch } from '../../../lib/protocol/batch.ts'
@@ -123,7 +124,7 @@ describe('a long log', () => {
         for (const step of steps) all.push(changed(all.at(-step.back) ?? first, step))
         all.forEach((modelled, i) => expectSame(modelled, steps.at(-i)!.at))
       }),
-      { seed: 104, numRuns: Number(process.env['LOG_RUNS'] ?? 12), endOnFailure: true },
+      { numRuns: Number(process.env['LOG_RUNS'] ?? 12), endOnFailure: true },
     )
   })
 

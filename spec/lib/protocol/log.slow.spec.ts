@@ -1,3 +1,4 @@
+// @module-tag search
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { isPacked, type Batch } from '../../../lib/protocol/batch.ts'
@@ -16,6 +17,7 @@ import {
 } from '../../../lib/protocol/log.ts'
 import type { Position } from '../../../lib/protocol/types.ts'
 import { batchOf, entriesIn, entriesOf, logOf, type Entry } from './harness/entries.ts'
+import { runsOf } from '../../support/searches.ts'
 
 const texts = (count: number, salt: string) =>
   Array.from({ length: count }, (_, i) => `${salt}.${i}`)
@@ -83,7 +85,7 @@ describe('windows on a log', () => {
   it('no window ever changes, whatever is appended to or cut off any other', () => {
     fc.assert(
       fc.property(windows, (all) => all.forEach(expectSame)),
-      { numRuns: 300 },
+      { numRuns: runsOf(300) },
     )
   })
 
@@ -152,7 +154,7 @@ describe('reading a log', () => {
         expect(entriesOf(batches)).toEqual(model.slice(from - 1, Math.max(to, from - 1)))
         for (const { bytes, count } of batches) expect(isPacked(bytes, count)).toBe(true)
       }),
-      { numRuns: 500 },
+      { numRuns: runsOf(500) },
     )
   })
 
@@ -167,7 +169,7 @@ describe('reading a log', () => {
         const size = batches.reduce((sum, { bytes }) => sum + bytes.length, 0)
         if (batches.length > 1) expect(size).toBeLessThanOrEqual(limit)
       }),
-      { numRuns: 500 },
+      { numRuns: runsOf(500) },
     )
   })
 
@@ -177,7 +179,7 @@ describe('reading a log', () => {
         const naive = model.filter((entry) => entry.index <= index && entry.term <= term)
         expect(findConflictByTerm(log, index, term)).toBe(naive.at(-1)?.index ?? 0)
       }),
-      { numRuns: 500 },
+      { numRuns: runsOf(500) },
     )
   })
 
@@ -262,7 +264,7 @@ describe('a log that begins behind a snapshot', () => {
           expect(log.lastTerm).toBe(model.at(-1)?.term ?? base.term)
         }
       }),
-      { numRuns: 500 },
+      { numRuns: runsOf(500) },
     )
   })
 
@@ -276,7 +278,7 @@ describe('a log that begins behind a snapshot', () => {
         expect(log.base.index).toBeLessThanOrEqual(Math.max(index, cut.base.index))
         expect(log).toMatchObject({ lastIndex: cut.log.lastIndex, lastTerm: cut.log.lastTerm })
       }),
-      { numRuns: 500 },
+      { numRuns: runsOf(500) },
     )
   })
 
@@ -310,7 +312,7 @@ describe('a log that begins behind a snapshot', () => {
         const expected = naive.at(-1)?.index ?? Math.min(index, atBase)
         expect(findConflictByTerm(log, index, term)).toBe(expected)
       }),
-      { numRuns: 500 },
+      { numRuns: runsOf(500) },
     )
   })
 
@@ -320,7 +322,7 @@ describe('a log that begins behind a snapshot', () => {
         const behind = batchesIn(cut).filter((batch) => batch.index + batch.count - 1 > index)
         expect(bytesAfter(cut.log, index)).toBe(sizeOf(behind))
       }),
-      { numRuns: 500 },
+      { numRuns: runsOf(500) },
     )
   })
 
@@ -340,7 +342,7 @@ describe('a log that begins behind a snapshot', () => {
           expect(sizeOf(shorter)).toBeLessThan(bytes)
         }
       }),
-      { numRuns: 500 },
+      { numRuns: runsOf(500) },
     )
   })
 

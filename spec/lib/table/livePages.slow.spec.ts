@@ -1,3 +1,4 @@
+// @module-tag search
 import { isDeepStrictEqual } from 'node:util'
 import { BehaviorSubject, Subscription, VirtualTimeScheduler } from 'rxjs'
 import { pageOf, rowsOf, Table, type Key } from 'rxraft/table'

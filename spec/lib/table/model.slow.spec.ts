@@ -1,3 +1,4 @@
+// @module-tag search
 import { deepStrictEqual } from 'node:assert'
 import { isDeepStrictEqual } from 'node:util'
 import fc from 'fast-check'
@@ -19,6 +20,7 @@ import { createApplication } from '../../../node/machines/reducer/application.ts
 import { fingerprintOf } from '../../../lib/table/fingerprint.ts'
 import { compareKeys } from '../../../lib/table/keys.ts'
 import { SortedList } from '../../../lib/table/sortedList.ts'
+import { runsOf } from '../../support/searches.ts'
 
 interface Row {
   readonly group: Key | null
@@ -109,7 +111,7 @@ function same(actual: unknown, expected: unknown): void {
 }
 
 const codec = msgpack<Command>()
-const runs = { numRuns: Number(process.env['TABLE_RUNS'] ?? 15) }
+const runs = { numRuns: runsOf(Number(process.env['TABLE_RUNS'] ?? 15)) }
 
 it('tables, indexes and changes agree with a Map, through throws, snapshots and restores', () => {
   const watchedKeys = fc.array(key, { maxLength: 60, size: 'max' })

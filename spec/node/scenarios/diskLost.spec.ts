@@ -1,5 +1,5 @@
 import { filter, map, takeUntil, tap, timer, VirtualTimeScheduler } from 'rxjs'
-import { describe, expect, it } from 'vitest'
+import { describe, expect } from 'vitest'
 import { memory, memoryDisk, type MemoryDisk } from '../../../adapters/storage/memory.ts'
 import { latency } from '../../../adapters/transport/memory.ts'
 import { DiskLost } from '../../../lib/protocol/errors.ts'
@@ -9,6 +9,7 @@ import type { Storage } from '../../../lib/types/adapterTypes.ts'
 import type { Failure } from '../../../extensions/testing/index.ts'
 import { journal } from './support.ts'
 import { cluster } from '../../support/production.ts'
+import { itSampled } from '../../support/releaseTier.ts'
 
 /** A disk that can be emptied, or restored to an earlier save. */
 class Changeable {
@@ -97,7 +98,7 @@ function run(change: (disk: Changeable, early: readonly Save[]) => void, seed: n
 describe('a restarted server', () => {
   const seeds = Array.from({ length: 8 }, (_, i) => i + 1)
 
-  it.each(seeds)(
+  itSampled(seeds, 4)(
     'stops with a remedy if its disk is empty, and the others go on [F23] (seed %i)',
     (seed) => {
       const { failures, down, written } = run((disk) => disk.replace([]), seed)
@@ -109,7 +110,7 @@ describe('a restarted server', () => {
     },
   )
 
-  it.each(seeds)('stops with a remedy if its disk is an old copy [F24] (seed %i)', (seed) => {
+  itSampled(seeds, 4)('stops with a remedy if its disk is an old copy [F24] (seed %i)', (seed) => {
     const { failures, down } = run((disk, early) => disk.replace(early), seed)
     expect(failures).toMatchObject([{ id: down, error: { code: 'disk-lost', id: down } }])
     const { index, lastIndex } = failures[0]!.error as DiskLost
@@ -117,7 +118,7 @@ describe('a restarted server', () => {
     expect(index).toBeGreaterThan(lastIndex)
   })
 
-  it.each(seeds)('goes on with its own disk (seed %i)', (seed) => {
+  itSampled(seeds, 4)('goes on with its own disk (seed %i)', (seed) => {
     const { failures, written } = run(() => undefined, seed)
     expect(failures).toEqual([])
     expect(Math.min(...written)).toBeGreaterThan(50)

@@ -5,6 +5,7 @@ import type { NodeId } from '../../../lib/protocol/types.ts'
 import type { ProposalProgress, RequestId } from '../../../lib/types/node.ts'
 import { retrying } from './retrying.ts'
 import { appliedBy, sets, marbles, three, write, type Journal } from './support.ts'
+import { itSampled, LONG } from '../../support/releaseTier.ts'
 
 const groups = { p: [['a']], h: undefined }
 
@@ -170,21 +171,25 @@ describe('a command that is proposed again', () => {
 
 describe('commands that are retried until they succeed', () => {
   const seeds = Array.from({ length: 10 }, (_, i) => i + 1)
-  const runs = new Map(seeds.map((seed) => [seed, retrying(seed)]))
+  const runs = new Map<number, ReturnType<typeof retrying>>()
+  const runOnce = (seed: number) => runs.get(seed) ?? runs.set(seed, retrying(seed)).get(seed)!
 
-  it.each(seeds)('are applied once, through crashes, partitions and snapshots: seed %i', (seed) => {
-    const { answers, written } = runs.get(seed)!
-    const [words] = written
-    for (const other of written) expect(other).toEqual(words)
-    expect(new Set(words).size).toBe(words!.length)
-    for (const [word, place] of answers) {
-      if (place !== undefined) expect(words![place - 1]).toBe(word)
-      if (word.startsWith('any')) expect(place, word).toBeDefined()
-    }
-  })
+  itSampled(seeds, 5)(
+    'are applied once, through crashes, partitions and snapshots: seed %i',
+    (seed) => {
+      const { answers, written } = runOnce(seed)
+      const [words] = written
+      for (const other of written) expect(other).toEqual(words)
+      expect(new Set(words).size).toBe(words!.length)
+      for (const [word, place] of answers) {
+        if (place !== undefined) expect(words![place - 1]).toBe(word)
+        if (word.startsWith('any')) expect(place, word).toBeDefined()
+      }
+    },
+  )
 
-  it('mostly succeed, also on servers that restored a snapshot', () => {
-    const all = [...runs.values()]
+  it('mostly succeed, also on servers that restored a snapshot', LONG, () => {
+    const all = seeds.map(runOnce)
     const places = all.flatMap(({ answers }) => [...answers.values()])
     expect(Math.max(...all.map(({ installs }) => installs))).toBeGreaterThan(3)
     expect(places.filter((item) => item === undefined).length).toBeLessThan(places.length / 3)

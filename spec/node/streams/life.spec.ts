@@ -1,3 +1,4 @@
+// @module-tag search
 import fc from 'fast-check'
 import { merge, NEVER, noop, Subject, timer } from 'rxjs'
 import { expect, it } from 'vitest'

@@ -1,3 +1,4 @@
+// @module-tag search
 import type { Observable } from 'rxjs'
 import { expect, it } from 'vitest'
 import type { RaftError } from 'rxraft'
@@ -5,10 +6,10 @@ import { seeded } from '../../../../extensions/testing/seeded.ts'
 import { releaseUnless } from '../../../support/releaseTier.ts'
 import { append, appended, evictSessions } from './appends.ts'
 import { IDS, PATHS, VirtualSite } from './virtualSite.ts'
+import { seedsOf } from '../../../support/searches.ts'
 
 const MAX_SESSIONS = 6
-const FIRST_SEED = Number(process.env['SEED'] ?? 1)
-const SEEDS = Array.from({ length: 150 }, (_, i) => FIRST_SEED + i)
+const SEEDS = seedsOf(150)
 
 /** With this seed, a session expires while a refused command has a number in it. */
 const REFUSED_AT_EXPIRY = 37

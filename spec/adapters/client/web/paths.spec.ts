@@ -1,5 +1,5 @@
 import { describe, it } from 'vitest'
-import { releaseUnless } from '../../../support/releaseTier.ts'
+import { longUnless, RELEASE } from '../../../support/releaseTier.ts'
 import { Traffic } from './traffic.ts'
 import { FAST, SLOW } from './virtualLink.ts'
 import { IDS, PATHS, VirtualSite } from './virtualSite.ts'
@@ -25,10 +25,13 @@ const FAULTS: Record<string, Fault> = {
   'a slow link': () => undefined,
 }
 
-describe.for(Object.entries(PATHS))('each kind of request works through %s', ([, path]) => {
-  for (const [name, fault] of Object.entries(FAULTS)) {
+describe.for(Object.entries(PATHS))('each kind of request works through %s', ([way, path]) => {
+  for (const [i, [name, fault]] of Object.entries(FAULTS).entries()) {
+    // The sample has each fault with one of the paths.
+    const ways = Object.keys(PATHS)
+    const tier = longUnless(way === ways[i % ways.length])
     for (const seed of [1, 2, 3, 4, 5]) {
-      it(`with ${name}, seed ${seed}`, releaseUnless(seed === 1), async () => {
+      it(`with ${name}, seed ${seed}`, seed === 1 ? tier : RELEASE, async () => {
         const site = await VirtualSite.open(path, {}, seed)
         if (name === 'a cut-off leader') site.home = site.leader
         site.speed = name === 'a slow link' ? SLOW : FAST

@@ -1,3 +1,4 @@
+// @module-tag search
 import { firstValueFrom, interval, lastValueFrom, retry, Subject, type Observable } from 'rxjs'
 import { expect, it } from 'vitest'
 import type { connect } from 'rxraft/client'
@@ -8,6 +9,7 @@ import { HIDING_PLACES } from '../../../support/hidingPlaces.ts'
 import { itSampled } from '../../../support/releaseTier.ts'
 import { Logins, otherThan, secretOf, vault, type Sent, type User } from './vault.ts'
 import { IDS, PATHS, VirtualSite } from './virtualSite.ts'
+import { FIRST_SEED } from '../../../support/searches.ts'
 
 // No user ever receives the secret of another. Each page names the other user, and async checks correct that.
 // `secrets.users.spec.ts` changes the user of a page.
@@ -112,8 +114,6 @@ interface Case {
   readonly seed: number
 }
 
-const FIRST_SEED = Number(process.env['SEED'] ?? 1)
-
 const CELLS = Object.keys(FAULTS).flatMap((fault) =>
   (['allow', 'deprecated'] as const).flatMap((checks) =>
     (['leader', 'follower'] as const).map((server) => ({ fault, checks, server })),
@@ -194,7 +194,7 @@ it('every request that needs a check takes part', () => {
   expect(new Set(TYPES)).toEqual(new Set(guarded.map(([type]) => type)))
 })
 
-itSampled(CASES, 5)(
+itSampled(CASES, 11)(
   'no user gets the secret of another across $fault, with $checks checks on the $host of the $server',
   async ({ fault, checks, server, host, seed }) => {
     // A client of 0.5 sends no command to a follower.

@@ -1,3 +1,4 @@
+// @module-tag search
 // A command never changes its user. Many pages of Ann make the same calls, and Bob logs in on another one in each turn.
 // So his token meets each call at every point where it waits.
 import { interval, lastValueFrom, map, take } from 'rxjs'
@@ -10,6 +11,7 @@ import { seeded } from '../../../../extensions/testing/seeded.ts'
 import { itSampled } from '../../../support/releaseTier.ts'
 import { TOKENS, userIn } from './jwt.ts'
 import { PATHS, VirtualSite } from './virtualSite.ts'
+import { FIRST_SEED } from '../../../support/searches.ts'
 
 interface Draft {
   readonly author: string
@@ -35,8 +37,6 @@ const WAITS = {
   'a lost answer': { keepsLink: false },
 }
 
-const FIRST_SEED = Number(process.env['SEED'] ?? 1)
-
 const CASES = (['node', 'handle'] as const)
   .flatMap((host) =>
     (Object.keys(WAITS) as (keyof typeof WAITS)[]).flatMap((wait) =>
@@ -49,7 +49,7 @@ const CASES = (['node', 'handle'] as const)
   .filter(({ wait, kind, call }) => kind === 'JWT' || call === 'with' || WAITS[wait].keepsLink)
   .map((one, i) => ({ ...one, seed: 100 * FIRST_SEED + i }))
 
-itSampled(CASES, 5)(
+itSampled(CASES, 11)(
   'no command of Ann runs as Bob after $wait, with $kind tokens, $call reconnect(), on a $host',
   async ({ host, wait, kind, call, seed }) => {
     const random = seeded(seed)

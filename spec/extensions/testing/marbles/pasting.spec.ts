@@ -1,3 +1,4 @@
+// @module-tag search
 // Every diagram that a failure prints can be pasted, and then passes.
 import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'

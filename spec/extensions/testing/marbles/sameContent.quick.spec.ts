@@ -1,3 +1,4 @@
+// @module-tag search
 import { isDeepStrictEqual } from 'node:util'
 import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'

@@ -2,13 +2,14 @@ import { describe, expect, it } from 'vitest'
 import { simulate } from '../../../../extensions/testing/simulation/simulate.ts'
 import { durableOptions } from '../../../../tools/sim/durable.ts'
 import { runUntilSeen } from './untilSeen.ts'
-import { itSampled } from '../../../support/releaseTier.ts'
+import { LONG } from '../../../support/releaseTier.ts'
 
 const run = (seed: number) => simulate({ ...durableOptions, nodes: 3, seed, duration: 1_000 })
 
 describe('a simulation of durable machines', () => {
-  itSampled([5, 27], 2)(
+  it.for([5, 27])(
     'finds every database equal to the commands applied once, after power cuts and lost transactions: %i seeds or more',
+    LONG,
     (count) => {
       runUntilSeen(count, run, [
         'powerCut:commit',

@@ -1,3 +1,4 @@
+// @module-tag search
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { EventHeap, type Task } from '../../../../extensions/testing/simulation/time/eventHeap.ts'
@@ -38,7 +39,7 @@ describe('the event heap', () => {
         }
         while (sorted.length > 0) expect(heap.shift()).toBe(sorted.shift())
       }),
-      { seed: 1, numRuns: 300 },
+      { numRuns: 300 },
     )
   })
 })

@@ -3,11 +3,12 @@ import type { CheckerFactory } from '../../../../extensions/testing/checkers/obs
 import { simulate } from '../../../../extensions/testing/simulation/simulate.ts'
 import { drawWitnesses } from '../../../../extensions/testing/simulation/members/witnesses.ts'
 import { runUntilSeen } from './untilSeen.ts'
+import { LONG } from '../../../support/releaseTier.ts'
 
 const small = { nodes: 3, duration: 5_000 } as const
 
 describe('a seed', () => {
-  it('followers forward proposals in some runs', () => {
+  it('followers forward proposals in some runs', LONG, () => {
     const runs = Array.from({ length: 8 }, (_, i) =>
       simulate({ ...small, seed: 300 + i, trace: true }),
     )
@@ -18,7 +19,7 @@ describe('a seed', () => {
     expect(said('forwarded')).toBe(said('forward'))
   })
 
-  it('servers compare fingerprints in some runs, and they never differ', () => {
+  it('servers compare fingerprints in some runs, and they never differ', LONG, () => {
     const runs = Array.from({ length: 8 }, (_, i) =>
       simulate({ ...small, seed: 600 + i, trace: true }),
     )
@@ -30,7 +31,7 @@ describe('a seed', () => {
     expect(compares.length).toBeLessThan(runs.length)
   })
 
-  it('clients read old values in some runs, within their bounds', () => {
+  it('clients read old values in some runs, within their bounds', LONG, () => {
     const runs = Array.from({ length: 8 }, (_, i) =>
       simulate({ ...small, seed: 500 + i, trace: true }),
     )
@@ -45,7 +46,7 @@ describe('a seed', () => {
     }
   })
 
-  it('some runs have witnesses, or as many as requested', () => {
+  it('some runs have witnesses, or as many as requested', LONG, () => {
     const often = { changes: 300, transfers: 300 }
     const run = (seed: number) =>
       simulate({ ...small, seed, witnesses: 1, administration: often, trace: true })

@@ -1,3 +1,4 @@
+// @module-tag search
 import {
   concatMap,
   delay,
@@ -23,7 +24,8 @@ import type { Fault, FaultEvent } from '../../../../extensions/testing/simulatio
 import { shrink } from '../../../../extensions/testing/simulation/shrink.ts'
 import { simulate, type Report } from '../../../../extensions/testing/simulation/simulate.ts'
 import type { StoreOptions } from '../../../../extensions/testing/simulation/workload/store.ts'
-import { itSampled } from '../../../support/releaseTier.ts'
+import { itSampled, LONG } from '../../../support/releaseTier.ts'
+import { seedsOf } from '../../../support/searches.ts'
 
 const small = { nodes: 3, seed: 2, duration: 5_000 } as const
 
@@ -39,19 +41,18 @@ describe('a simulation', () => {
     expect(simulate({ ...small, seed: 4 }).hash).not.toBe(one.hash)
   })
 
-  const seeds = Array.from({ length: 20 }, (_, i) => i + 1)
-  itSampled(seeds, 8)('seed %i passes', (seed) => {
+  itSampled(seedsOf(20), 10)('seed %i passes', (seed) => {
     const report = simulate({ nodes: 5, seed, duration: 10_000 })
     expect(report.violations).toEqual([])
     expect(report.elections).toBeGreaterThan(0)
     expect(report.commits).toBeGreaterThan(0)
   })
 
-  it.each([1, 2, 4, 9])('a simulation with %i servers passes', (nodes) => {
+  itSampled([1, 2, 4, 9], 2)('a simulation with %i servers passes', (nodes) => {
     expect(simulate({ ...small, nodes }).violations).toEqual([])
   })
 
-  it('simulations take and install snapshots, between many and almost none', () => {
+  it('simulations take and install snapshots, between many and almost none', LONG, () => {
     const runs = Array.from({ length: 12 }, (_, i) => simulate({ ...small, seed: 112 + i }))
     const taken = runs.map(({ snapshots }) => snapshots.taken).sort((a, b) => a - b)
     expect(taken[0]).toBeLessThan(12)
@@ -59,7 +60,7 @@ describe('a simulation', () => {
     expect(runs.some(({ snapshots }) => snapshots.installed > 0)).toBe(true)
   })
 
-  it('a simulation changes members and leaders as often as requested', () => {
+  it('a simulation changes members and leaders as often as requested', LONG, () => {
     const often = { changes: 300, transfers: 300 }
     const runs = Array.from({ length: 5 }, (_, i) =>
       simulate({ ...small, seed: 200 + i, administration: often, trace: true }),
@@ -233,7 +234,7 @@ const withHastyDisk = (options: StoreOptions): StoreOptions => ({
 })
 
 describe('a defect', () => {
-  it('a disk that acknowledges too early is reported, and its schedule shrinks', () => {
+  it('a disk that acknowledges too early is reported, and its schedule shrinks', LONG, () => {
     const faults = { kinds: ['loseWrites', 'slowDisk'] as const, every: 150 }
     const broken = { ...small, configure: withHastyDisk }
     const failing = Array.from({ length: 40 }, (_, seed) => ({ ...broken, seed, faults })).find(

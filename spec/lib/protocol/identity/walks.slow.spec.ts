@@ -1,9 +1,11 @@
+// @module-tag search
 import { describe, expect, it } from 'vitest'
 import type { Directory } from '../harness/disk.ts'
 import { Clusters, serverOn } from '../harness/identities.ts'
 import { walk, type Plan } from '../harness/walk.ts'
+import { runsOf, seedsOf } from '../../../support/searches.ts'
 
-const SEEDS = Number(process.env['SEEDS'] ?? 150)
+const SEEDS = seedsOf(runsOf(Number(process.env['SEEDS'] ?? 150)))
 
 /** Creates the directory of a server whose cluster has these members and has committed commands. */
 function volumeOf(id: string, voters: string, commands = 2): Directory {
@@ -67,7 +69,7 @@ const plans: Readonly<Record<string, Plan>> = {
 
 describe('random runs of clusters that bootstrap', () => {
   it.each(Object.entries(plans))('random runs lose no acknowledged command, with %s', (_, plan) => {
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (const seed of SEEDS) {
       try {
         walk(plan, seed)
       } catch (error) {
@@ -77,7 +79,7 @@ describe('random runs of clusters that bootstrap', () => {
   })
 
   it('random runs bootstrap only one cluster, whatever happens', () => {
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (const seed of SEEDS) {
       const world = walk({ servers: abc }, seed)
       for (const member of world.servers) if (!world.isUp(member.id)) world.start(member.id)
       for (let i = 0; i < 20 && !isWhole(world); i++) {

@@ -1,3 +1,4 @@
+// @module-tag search
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import {

@@ -1,3 +1,4 @@
+// @module-tag search
 import { map, mergeMap, of, timer } from 'rxjs'
 import { expect } from 'vitest'
 import type { RaftNode } from 'rxraft'
@@ -5,6 +6,7 @@ import { propose } from 'rxraft/operators'
 import { seeded } from '../../../../extensions/testing/seeded.ts'
 import { itSampled } from '../../../support/releaseTier.ts'
 import { VirtualCluster } from '../../../support/virtualCluster.ts'
+import { seedsOf } from '../../../support/searches.ts'
 
 type Node = RaftNode<number, number>
 type After = (action: () => void) => void
@@ -29,7 +31,7 @@ const WAYS: Record<string, (node: Node, number: number, ms: number, after: After
 
 const members = ['a', 'b', 'c']
 const machine = { initial: 0, apply: (count: number) => [count + 1, count + 1] as const }
-const SEEDS = Array.from({ length: 20 }, (_, i) => Number(process.env['SEED'] ?? 1) + i)
+const SEEDS = seedsOf(20)
 
 for (const [way, call] of Object.entries(WAYS)) {
   const title = `a node applies no command twice or after a later one, after ${way}, seed %i`

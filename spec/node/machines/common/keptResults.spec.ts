@@ -1,3 +1,4 @@
+// @module-tag search
 import { pathToFileURL } from 'node:url'
 import fc from 'fast-check'
 import { Table } from 'rxraft/table'
@@ -7,6 +8,7 @@ import { FLOOR } from '../../../../lib/protocol/requests/floors.ts'
 import { createApplication } from '../../../../node/machines/reducer/application.ts'
 import { released } from '../../../../tools/rig/released.ts'
 import { MIB, RequestLog } from './requestLog.ts'
+import { runsOf } from '../../../support/searches.ts'
 
 const { href } = pathToFileURL(await released('node/machines/reducer/application.ts', '0.6'))
 const { createApplication: createOld } = (await import(href)) as {
@@ -173,6 +175,6 @@ it('any log gives the same state as in 0.6, also with floors, whichever results 
     })
     expect(today).toEqual(old)
   })
-  fc.assert(property, { numRuns: 100 })
+  fc.assert(property, { numRuns: runsOf(100) })
   expect(dropped).toBeGreaterThan(50)
 })

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { RELEASE, releaseUnless } from '../../../support/releaseTier.ts'
+import { LONG, RELEASE, releaseUnless } from '../../../support/releaseTier.ts'
 import { advisedHeap, heapServers, LARGE, rowsFor, SMALL } from './heapServers.ts'
 import { warningBeforeCrash } from './heapServers.ts'
 
@@ -78,7 +78,7 @@ describe('a start that runs out of heap has named a size that suffices, and says
   for (const [i, [kind, place, share, release]] of cases.entries())
     it(
       `for a ${kind} of ${share} heaps in the ${place} of ${release ?? 'this release'}`,
-      releaseUnless(i === 0),
+      i === 0 ? LONG : RELEASE,
       async () => {
         const start = await heapServers(kind)
         const writer = await start('a', LARGE, release)

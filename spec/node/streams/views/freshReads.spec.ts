@@ -1,3 +1,4 @@
+// @module-tag search
 import { types } from 'node:util'
 import fc from 'fast-check'
 import { noop } from 'rxjs'

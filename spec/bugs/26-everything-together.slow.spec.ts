@@ -1,3 +1,0 @@
-import { describeEverythingTogether } from './everythingTogether.ts'
-
-describeEverythingTogether('slow')

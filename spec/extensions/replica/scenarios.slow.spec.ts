@@ -1,3 +1,0 @@
-import { describeScenarios } from './scenariosSweep.ts'
-
-describeScenarios('slow')

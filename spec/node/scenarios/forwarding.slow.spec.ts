@@ -1,3 +1,0 @@
-import { describeForwarding } from './forwardingSweep.ts'
-
-describeForwarding('slow')

@@ -1,3 +1,0 @@
-import { describeLinks } from './linksSweep.ts'
-
-describeLinks('slow')

@@ -1,3 +1,0 @@
-import { describeLoss } from './lossSweep.ts'
-
-describeLoss('slow')

@@ -1,3 +1,0 @@
-import { describeProposals } from './proposalsSweep.ts'
-
-describeProposals('slow')
