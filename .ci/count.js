@@ -1,5 +1,5 @@
 // Prints `N passed, N failed[, N skipped]` from vitest's JSON reports. A file that could not even be
-// loaded counts as one failure, and so does a run that left no report.
+// loaded counts as one failure. So does a run that left no report, and each line of the file `FAILED`.
 // The failures stand just before that line, because a reader of a long log may get only its end.
 import { existsSync, readFileSync } from 'node:fs'
 import { relative } from 'node:path'
@@ -10,7 +10,12 @@ const SHOWN_LINES = 8
 const hasFailed = ({ status }) => status === 'failed'
 
 /** Vitest reports these as skipped, but they belong to a tier that this run does not count. */
-const isOfRelease = ({ status, tags }) => status === 'skipped' && tags.includes('release')
+function isOfOtherTier(path, { status, tags }) {
+  if (status !== 'skipped') return false
+  const isLong = tags.includes('long')
+  const isInRun = path.endsWith('test-long.json') ? isLong || tags.includes('search') : !isLong
+  return !isInRun || tags.includes('release')
+}
 
 function failuresOf(file) {
   const path = relative('.', file.name)
@@ -33,8 +38,13 @@ for (const path of process.argv.slice(2)) {
   failures.push(...report.testResults.filter(hasFailed).flatMap(failuresOf))
   passed += report.numPassedTests
   skipped += report.numPendingTests + report.numTodoTests
-  skipped -= report.testResults.flatMap((file) => file.assertionResults).filter(isOfRelease).length
+  const tests = report.testResults.flatMap((file) => file.assertionResults)
+  skipped -= tests.filter((test) => isOfOtherTier(path, test)).length
 }
+
+const { FAILED = '' } = process.env
+const commands = existsSync(FAILED) ? readFileSync(FAILED, 'utf8').split('\n').filter(Boolean) : []
+failures.push(...commands.map((name) => ({ name, message: 'Its output is above.' })))
 
 for (const { name, message } of failures.slice(0, SHOWN_FAILURES)) {
   console.log(`FAIL ${name}`)
