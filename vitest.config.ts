@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url'
 import { defineConfig, type TestUserConfig } from 'vitest/config'
 import { LIBRARY } from './tools/build/entries.ts'
 import { constantImports } from './spec/support/constantImports.ts'
+import { isSlowHost } from './spec/support/host.ts'
 import { LongestFirst } from './spec/support/longestFirst.ts'
 import { plantedMutant } from './spec/support/plantedMutant.ts'
 import { smallHeaps } from './spec/support/smallHeaps.ts'
@@ -43,8 +44,9 @@ const alias = Object.entries(LIBRARY).map(([entry, source]) => ({
   replacement: here(source),
 }))
 
-/** Each process has its own sixteenth of the ports. */
-const workers = (extra: number) => Math.min(availableParallelism() + extra, 16)
+/** Each process has its own sixteenth of the ports. On a slow host, specs starve each other, which wastes no time. */
+const workers = (extra: number) =>
+  Math.min((isSlowHost ? 2 : 1) * (availableParallelism() + extra), 16)
 
 const project = (test: TestUserConfig) => ({
   plugins: [plantedMutant, constantImports],
@@ -117,6 +119,7 @@ export default defineConfig({
         testTimeout: 600_000,
       }),
     ],
+    globalSetup: 'spec/support/host.ts',
     // Many specs provoke warnings on purpose.
     silent: 'passed-only',
     coverage: {

@@ -9,7 +9,6 @@ import { network } from '../../adapters/transport/memory.ts'
 import { DiskLost } from '../../lib/protocol/errors.ts'
 import { raft } from '../../node/raft.ts'
 import { removeDirectory } from '../support/removeDirectory.ts'
-import { steadyTime } from '../support/steadyScheduler.ts'
 import { released } from '../adapters/storage/directories.ts'
 
 const codec = {
@@ -37,7 +36,7 @@ class Servers {
       segmentSize: 16 << 10,
       unsafeNoFsync: true,
     })
-    const timing = { ...steadyTime, electionTimeout: [300, 600] as const, heartbeat: 50 }
+    const timing = { electionTimeout: [300, 600] as const, heartbeat: 50 }
     const node = raft({
       id,
       members,
@@ -70,7 +69,7 @@ class Servers {
 type Node = ReturnType<Servers['start']>['node']
 
 const put = (node: Node, text: string) =>
-  lastValueFrom(node.propose(text, { timeout: 20_000 }).pipe(retry({ delay: 50, count: 200 })))
+  lastValueFrom(node.propose(text).pipe(retry({ delay: 50, count: 200 })))
 
 const whenLeads = (node: Node) =>
   firstValueFrom(

@@ -61,7 +61,7 @@ describe('a wall clock that jumps by hours', () => {
     const leader = await firstValueFrom(leads$.pipe(take(1)))
     const [first] = await Promise.all([firstValueFrom(leader.status$), firstValueFrom(timer(50))])
     const sums$ = interval(20).pipe(
-      exhaustMap(() => leader.apply(1, { timeout: 60_000 })),
+      exhaustMap(() => leader.apply(1)),
       take(11),
       toArray(),
     )

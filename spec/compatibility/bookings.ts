@@ -44,8 +44,7 @@ export function start(kind: Kind, directory: string) {
   // Both machines have the same commands and queries.
   const app = (kind === 'SQLite' ? inSqlite(directory) : inTable()) as ReturnType<typeof inTable>
   const machine = combine({ app, ...coordination }, { main: 'app' })
-  const timeouts = { proposeTimeout: 60_000, queryTimeout: 60_000 }
-  const node = raft({ id: 'a', machine, storage: logOf(directory), ...timeouts })
+  const node = raft({ id: 'a', machine, storage: logOf(directory) })
   node.connect()
   const mails = coordinate(node).queue<string>('mails')
   return {
@@ -56,7 +55,7 @@ export function start(kind: Kind, directory: string) {
     }),
     snapshot: () => lastValueFrom(node.snapshot()),
     backup: () => buffer(node.backup()),
-    stop: () => node.stop({ timeout: 60_000 }),
+    stop: () => node.stop(),
   }
 }
 

@@ -8,7 +8,6 @@ import { freePorts } from '../../tools/rig/ports.ts'
 import { released, type Release } from '../../tools/rig/released.ts'
 import { ALL, traces, yes } from '../adapters/client/allowRig.ts'
 import { counter, TestCluster, Wire } from '../adapters/client/harness.ts'
-import { steadyScheduler, steadyTime } from '../support/steadyScheduler.ts'
 import * as today from './clientLibrary.ts'
 
 type Library = typeof today
@@ -27,7 +26,6 @@ function clientOf({ connect }: Library, servers: readonly string[], timeout = 60
     cluster: 'shop',
     machine: counter,
     timeout,
-    scheduler: steadyScheduler,
   })
   onTestFinished(() => client.close())
   return { client, add: async (by: number) => (await firstValueFrom(client.propose(by))).result }
@@ -75,7 +73,9 @@ async function clusterOf(release: Release, machine = counter) {
     const id = members[i]!
     const node = library.raft({
       ...{ id, members, machine, storage: storages[i]!, transport: net.join(id) },
-      ...{ ...steadyTime, heartbeat: 20, electionTimeout: [200, 400], log: false },
+      heartbeat: 20,
+      electionTimeout: [200, 400],
+      log: false,
     })
     running[i] = library
       .serveClients(node, { cluster: 'shop', listen: addresses[i]!, ...options })

@@ -9,7 +9,6 @@ import { freePort } from '../../tools/rig/ports.ts'
 import { released, type Release } from '../../tools/rig/released.ts'
 import { counter, Wire } from '../adapters/client/harness.ts'
 import { releaseUnless } from '../support/releaseTier.ts'
-import { steadyScheduler, steadyTime } from '../support/steadyScheduler.ts'
 import * as today from './clientLibrary.ts'
 
 const RELEASES: readonly Release[] = [
@@ -28,7 +27,7 @@ async function libraryOf(release: Release): Promise<typeof today> {
   return (await import(pathToFileURL(await released(library, release)).href)) as typeof today
 }
 
-const timing = { ...steadyTime, heartbeat: 20, electionTimeout: [200, 400], log: false } as const
+const timing = { heartbeat: 20, electionTimeout: [200, 400], log: false } as const
 
 for (const release of RELEASES) {
   const options = releaseUnless(release === '0.1' || release === '0.7')
@@ -46,13 +45,13 @@ for (const release of RELEASES) {
     const [a, b] = [start(old, 'a'), start(old, 'b')]
     await eventually(() => firstValueFrom(a.leader$))
     const c = start(today, 'c', { electionTimeout: [20_000, 40_000] })
-    await c.apply(1, { timeout: 60_000 })
+    await c.apply(1)
     const session = await c.promises.session()
     const send = (by: number, sequence: number, lowest: number) =>
-      c.promises.propose(by, { request: { session, sequence, lowest }, timeout: 60_000 })
+      c.promises.propose(by, { request: { session, sequence, lowest } })
     await send(10, 1, FLOOR)
     await expect(send(100, 0, 0)).rejects.toMatchObject({ code: 'session-expired' })
-    const counts = [a, b, c].map((node) => firstValueFrom(node.query('', { timeout: 60_000 })))
+    const counts = [a, b, c].map((node) => firstValueFrom(node.query('')))
     expect(await Promise.all(counts)).toEqual([11, 11, 11])
   })
 
@@ -62,8 +61,7 @@ for (const release of RELEASES) {
     const running = old.serveClients(node, { cluster: 'shop', listen }).subscribe()
     running.add(node.connect())
     const wire = await Wire.to(listen)
-    const [cluster, scheduler] = ['shop', steadyScheduler]
-    const client = today.connect({ servers: [wire.address], cluster, scheduler, timeout: 60_000 })
+    const client = today.connect({ servers: [wire.address], cluster: 'shop' })
     onTestFinished(() => (client.close(), running.unsubscribe()))
     await client.apply(1)
     // The connection ends before it carries the command. A retry then stands for its late bytes.

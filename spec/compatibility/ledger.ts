@@ -34,7 +34,6 @@ const tillOf = (version: number) =>
 export function open(directory: string, upgrades: readonly number[] = [1]) {
   const till = tillOf(upgrades.length)
   const machine = combine({ till, ...coordination }, { upgrades: { till: upgrades } })
-  const timeouts = { proposeTimeout: 60_000, queryTimeout: 60_000 }
   // Without `snapshotEntries`, a busy host would cause a snapshot, because applying takes long.
   const node = raft({
     id: 'a',
@@ -42,7 +41,6 @@ export function open(directory: string, upgrades: readonly number[] = [1]) {
     storage: file(directory),
     snapshotEntries: 10_000,
     log: false,
-    ...timeouts,
   })
   node.status$.subscribe({ error: () => undefined })
   node.connect()

@@ -27,7 +27,7 @@ async function count({ raft, file }: typeof present, directory: string, level?: 
   })
   node.connect()
   try {
-    const sum = await node.apply('x'.repeat(20_000), { timeout: 60_000 })
+    const sum = await node.apply('x'.repeat(20_000))
     if (level !== undefined) await node.promises.seal(level)
     await node.promises.snapshot()
     return sum

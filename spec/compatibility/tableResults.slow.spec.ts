@@ -10,7 +10,6 @@ import { structuredCodec } from '../../lib/codec.ts'
 import { resultsOf, SERIES, textOf, type Series } from '../lib/table/values/versions.ts'
 import { importWithDriver } from '../e2e/oldSqlite.ts'
 import { newDirectory } from '../extensions/replica/support.ts'
-import { steadyTime } from '../support/steadyScheduler.ts'
 import * as today from './tableResults.ts'
 import { releaseUnless } from '../support/releaseTier.ts'
 
@@ -78,7 +77,6 @@ describe.each(Object.entries(SERIES))('results with %s', (name, series) => {
       id,
       storage: memory(),
       transport: net.join(id),
-      ...steadyTime,
     })
     const a = start(series, { ...place('a'), members: ['a'] })
     const session = await fill(a)

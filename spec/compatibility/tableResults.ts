@@ -22,8 +22,7 @@ export function start(series: Series, place: Place) {
       return [next, next] as const
     },
   }
-  const timeouts = { proposeTimeout: 60_000, queryTimeout: 60_000 }
-  const node = raft({ id: 'a', ...place, machine, snapshotTailBytes: 0, log: false, ...timeouts })
+  const node = raft({ id: 'a', ...place, machine, snapshotTailBytes: 0, log: false })
   node.connect()
   type Session = Awaited<ReturnType<typeof node.promises.session>>
   const results$ = node
@@ -55,6 +54,6 @@ export function start(series: Series, place: Place) {
     consume: (count: number) => lastValueFrom(results$.pipe(take(count), toArray())),
     snapshot: () => lastValueFrom(node.snapshot()),
     backup: () => buffer(node.backup()),
-    stop: () => node.stop({ timeout: 60_000 }),
+    stop: () => node.stop(),
   }
 }

@@ -5,14 +5,10 @@ import { compile } from '../../tools/rig/bundle.ts'
 
 const run = promisify(execFile)
 
-it(
-  'the example counter counts on three servers, and its process ends by itself',
-  { timeout: 120_000 },
-  async () => {
-    const program = compile('examples/counter.ts', { rxraft: 'sources' })
-    const { stdout } = await run(process.execPath, [program])
-    expect(stdout).toMatch(/[abc] leads in term \d+/)
-    expect(stdout).toContain('a answered: counted to 5')
-    expect(stdout).toMatch(/c says \{ count: 5 \}/)
-  },
-)
+it('the example counter counts on three servers, and its process ends by itself', async () => {
+  const program = compile('examples/counter.ts', { rxraft: 'sources' })
+  const { stdout } = await run(process.execPath, [program])
+  expect(stdout).toMatch(/[abc] leads in term \d+/)
+  expect(stdout).toContain('a answered: counted to 5')
+  expect(stdout).toMatch(/c says \{ count: 5 \}/)
+})

@@ -36,4 +36,4 @@ it('a worker that blocks beyond its session loses the job, finishes it later, an
   const queue = coordinate(node).queue('q')
   expect(await queue.result(await queue.add('heavy'))).toBeGreaterThan(1)
   expect(await exit).toEqual([0, null])
-}, 60_000)
+})

@@ -80,7 +80,6 @@ const webOf = ({ http }: { readonly http: string }): string =>
 
 test.skipIf(isSkipped)(
   `a web page continues when the leader is killed, and a page of another origin is refused${why}`,
-  { timeout: 120_000 },
   async () => {
     if (chromium === undefined) throw new Error('no Chromium here, and tests in CI need one')
     const servers = await Servers.create()

@@ -47,8 +47,6 @@ async function servers() {
       storage: file(join(root, id), { segmentSize: 1 << 20 }),
       transport: tcp({ id, cluster: 'shop', listen: peers[id]!, peers }),
       electionTimeout: [1_000, 1_500],
-      proposeTimeout: 45_000,
-      queryTimeout: 45_000,
     }))
     node.trace$.subscribe((trace) => {
       if (trace.type === 'notice' && /bad-|diverged|differs/.test(trace.code))

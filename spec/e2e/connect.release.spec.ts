@@ -41,7 +41,7 @@ function start(id: string, more: readonly string[] = []): void {
 }
 
 function client(ids: readonly string[], options = {}): StoreClient {
-  const made = connect({ servers: ids.map(addressOf), timeout: 20_000, WebSocket, ...options })
+  const made = connect({ servers: ids.map(addressOf), WebSocket, ...options })
   clients.push(made)
   return made
 }
@@ -63,7 +63,6 @@ test.each([
   ['over WebSockets', webAddressOf],
 ])(
   'clients continue %s when the leader is killed, and every write takes effect once',
-  { timeout: 120_000 },
   async (_, where) => {
     for (const id of servers.ids) start(id)
     const leader = await servers.leader()

@@ -151,7 +151,7 @@ describe('as processes', () => {
     const secret = secretIn('servers/clients.secret')
     const client = connect({ servers: [addressOf(1, 9001)], cluster: 'rxraft', secret })
     onTestFinished(() => client.close())
-    await coordinate(client, { timeout: 45_000 }).queue('mails').add('welcome')
+    await coordinate(client).queue('mails').add('welcome')
     client.close()
     await rxraft('backup shop.backup', 0)
 

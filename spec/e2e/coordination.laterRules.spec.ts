@@ -159,13 +159,11 @@ function start(release: typeof NEW, path: string, isDatabase: boolean, options: 
   const status = record(node.status$)
   node.connect()
   onTestFinished(() => node.stop())
-  return { node, status, shop: release.parts.coordinate(node, { timeout: 60_000 }) }
+  return { node, status, shop: release.parts.coordinate(node) }
 }
 
 async function rulesOf(node: Node): Promise<unknown> {
-  const result = await node.apply(['coordination', { type: 'unschedule', name: '-' }], {
-    timeout: 60_000,
-  })
+  const result = await node.apply(['coordination', { type: 'unschedule', name: '-' }])
   return (result as today.CoordinationResult).rules
 }
 
@@ -225,7 +223,7 @@ it('servers of 101af34 apply the same beside new ones, can come back, and all sw
     const { node } = (servers[i] = on(release, i))
     await exercise(i, release === NEW)
     await eventually(async () => (await rulesOf(node)) === rules)
-    expect(await firstValueFrom(node.verify({ timeout: 60_000 }))).toMatchObject({ isEqual: true })
+    expect(await firstValueFrom(node.verify())).toMatchObject({ isEqual: true })
   }
   expect(servers.map(({ status }) => [status.error, status.values.at(-1)!.difference])).toEqual(
     members.map(() => [undefined, undefined]),
@@ -253,7 +251,7 @@ it('beside a server of 0.3 the later calls are refused without an effect, and wo
   await isRefused(() => hasty.add('second', { once, replace: true }))
   await isRefused(() => hasty.remove({ once }))
   expect(await queue.jobs('waiting')).toMatchObject([{ value: 'first' }])
-  expect(await firstValueFrom(node.verify({ timeout: 60_000 }))).toMatchObject({ isEqual: true })
+  expect(await firstValueFrom(node.verify())).toMatchObject({ isEqual: true })
 
   await old.node.stop()
   on(NEW, 1)

@@ -88,8 +88,7 @@ it('servers of version 0.2 are upgraded under old and new workers, and switch wi
   onTestFinished(() => servers.close())
   await Promise.all(servers.ids.map((id) => whenReady(servers.start(id, { program }))))
   const client = clientOf(servers)
-  const patient = { timeout: 60_000, sessionTimeout: 600_000 }
-  const shops = [old.coordinate(clientOf(servers), patient), today.coordinate(client, patient)]
+  const shops = [old.coordinate(clientOf(servers)), today.coordinate(client)]
   const workers = shops.map((shop, i) => record(shop.queue(`q${i}`).work(({ attempt }) => attempt)))
   const long = shops[1]!.queue('long')
   record(long.work(() => NEVER))
@@ -149,7 +148,7 @@ it('a full server names what fills it, refuses new names only, and lets its valu
   const start = (limit: string) =>
     whenReady(servers.start('a', { founders: ['a'], args: [`--max-memory=${limit}`] }))
   await start('160MB')
-  const shop = today.coordinate(clientOf(servers), { timeout: 60_000 })
+  const shop = today.coordinate(clientOf(servers))
   const limit = (name: string) =>
     shop.limit(name, { per: 3_600_000, max: 9 }).then(() => 'counted', String)
   await limit('known')
@@ -172,7 +171,7 @@ it('a full server names what fills it, refuses new names only, and lets its valu
   await eventually(async () => (await limit(`new ${randomUUID()}`)).includes('at its limit'))
   expect(await limit('known')).toBe('counted')
   // Streams of version 0.2 go on, but not without bound.
-  const oldShop = old.coordinate(clientOf(servers), { timeout: 60_000 })
+  const oldShop = old.coordinate(clientOf(servers))
   await firstValueFrom(oldShop.schedule('old', '* * * * * *'))
   const flood = (i: number) => oldShop.schedule(`old ${i}`, '0 0 1 1 *')
   await expect(lastValueFrom(range(2000).pipe(mergeMap(flood)))).rejects.toThrow('at its limit')
@@ -185,7 +184,7 @@ it('a client that dies with the leader loses its leadership long before its time
   onTestFinished(() => servers.close())
   await Promise.all(servers.ids.map((id) => whenReady(servers.start(id))))
   const client = clientOf(servers)
-  await today.coordinate(client, { timeout: 60_000 }).deleteLimit('waits for the switch')
+  await today.coordinate(client).deleteLimit('waits for the switch')
   const first = record(
     today
       .coordinate(client, { sessionTimeout: 3_600_000, crashTimeout: 50 })

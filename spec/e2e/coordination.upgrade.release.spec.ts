@@ -85,7 +85,7 @@ it('coordination waits until no member runs the first release, and then ignores 
     id: 1,
     value: 'first',
   })
-}, 90_000)
+})
 
 const LIBRARY = fileURLToPath(new URL('./coordinationLibrary.ts', import.meta.url))
 

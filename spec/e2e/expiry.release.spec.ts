@@ -32,41 +32,37 @@ async function goneAt({ http }: Server, key: string): Promise<number> {
   throw new Error('the watch ended')
 }
 
-test(
-  'keys expire under a new leader and after a restart, everywhere with the same entry [F27]',
-  { timeout: 120_000 },
-  async () => {
-    servers.startAll()
-    const leader = await servers.leader()
-    const put = performance.now()
-    await putFor(leader, 'short', 2)
-    await putFor(leader, 'long', 3600)
-    await servers.stop(leader.id, 'SIGKILL')
-    const next = await servers.leader()
-    await eventually(
-      async () => ((await ttlOf(next, 'short')) === undefined ? true : undefined),
-      'the key to go',
-    )
-    expect(performance.now() - put).toBeGreaterThan(1_990)
-    const again = servers.start(leader.id)
-    await eventually(() => statusOf(again), 'the server to be back')
-    const all = [...servers.running.values()]
-    const indexes = await Promise.all(all.map((server) => goneAt(server, 'short')))
-    expect(new Set(indexes).size).toBe(1)
+test('keys expire under a new leader and after a restart, everywhere with the same entry [F27]', async () => {
+  servers.startAll()
+  const leader = await servers.leader()
+  const put = performance.now()
+  await putFor(leader, 'short', 2)
+  await putFor(leader, 'long', 3600)
+  await servers.stop(leader.id, 'SIGKILL')
+  const next = await servers.leader()
+  await eventually(
+    async () => ((await ttlOf(next, 'short')) === undefined ? true : undefined),
+    'the key to go',
+  )
+  expect(performance.now() - put).toBeGreaterThan(1_990)
+  const again = servers.start(leader.id)
+  await eventually(() => statusOf(again), 'the server to be back')
+  const all = [...servers.running.values()]
+  const indexes = await Promise.all(all.map((server) => goneAt(server, 'short')))
+  expect(new Set(indexes).size).toBe(1)
 
-    await Promise.all(servers.ids.map((id) => servers.stop(id, 'SIGTERM')))
-    servers.startAll()
-    const last = await servers.leader()
-    for (const server of servers.running.values()) {
-      await eventually(() => statusOf(server), 'the server to be back')
-      const ttl = await eventually(() => ttlOf(server, 'long'), 'the other key')
-      expect(ttl).toBeGreaterThan(3500)
-      expect(ttl).toBeLessThan(3600)
-    }
-    await putFor(last, 'short', 1)
-    await eventually(
-      async () => ((await ttlOf(last, 'short')) === undefined ? true : undefined),
-      'the key to go again',
-    )
-  },
-)
+  await Promise.all(servers.ids.map((id) => servers.stop(id, 'SIGTERM')))
+  servers.startAll()
+  const last = await servers.leader()
+  for (const server of servers.running.values()) {
+    await eventually(() => statusOf(server), 'the server to be back')
+    const ttl = await eventually(() => ttlOf(server, 'long'), 'the other key')
+    expect(ttl).toBeGreaterThan(3500)
+    expect(ttl).toBeLessThan(3600)
+  }
+  await putFor(last, 'short', 1)
+  await eventually(
+    async () => ((await ttlOf(last, 'short')) === undefined ? true : undefined),
+    'the key to go again',
+  )
+})

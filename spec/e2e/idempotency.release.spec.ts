@@ -20,29 +20,25 @@ async function ask(server: Server, key: string, value: string): Promise<unknown>
   }, 'an answer')
 }
 
-test(
-  'an Idempotency-Key survives a killed leader and a restart from snapshots, on every server [F43]',
-  { timeout: 120_000 },
-  async () => {
-    const args = ['--snapshot-entries', '20', '--snapshot-tail', '1']
-    servers.startAll(args)
-    const leader = await servers.leader()
-    const first = await ask(leader, 'x', 'once')
-    await put(leader, 'x', 'later')
+test('an Idempotency-Key survives a killed leader and a restart from snapshots, on every server [F43]', async () => {
+  const args = ['--snapshot-entries', '20', '--snapshot-tail', '1']
+  servers.startAll(args)
+  const leader = await servers.leader()
+  const first = await ask(leader, 'x', 'once')
+  await put(leader, 'x', 'later')
 
-    await servers.stop(leader.id, 'SIGKILL')
-    const next = await servers.leader()
-    expect(await ask(next, 'x', 'once')).toEqual(first)
-    for (let i = 0; i < 50; i++) await put(next, `other${i}`, 'so that snapshots are taken')
-    servers.start(leader.id, { args })
-    for (const server of servers.running.values()) {
-      expect(await ask(server, 'x', 'once')).toEqual(first)
-    }
+  await servers.stop(leader.id, 'SIGKILL')
+  const next = await servers.leader()
+  expect(await ask(next, 'x', 'once')).toEqual(first)
+  for (let i = 0; i < 50; i++) await put(next, `other${i}`, 'so that snapshots are taken')
+  servers.start(leader.id, { args })
+  for (const server of servers.running.values()) {
+    expect(await ask(server, 'x', 'once')).toEqual(first)
+  }
 
-    await Promise.all(servers.ids.map((id) => servers.stop(id, 'SIGKILL')))
-    servers.startAll(args)
-    const last = await servers.leader()
-    expect(await ask(last, 'x', 'once')).toEqual(first)
-    expect(await get(last, 'x')).toBe('later')
-  },
-)
+  await Promise.all(servers.ids.map((id) => servers.stop(id, 'SIGKILL')))
+  servers.startAll(args)
+  const last = await servers.leader()
+  expect(await ask(last, 'x', 'once')).toEqual(first)
+  expect(await get(last, 'x')).toBe('later')
+})

@@ -36,27 +36,23 @@ const settled = (): Promise<number> =>
       : undefined
   }, 'all to know where all are')
 
-test(
-  'servers that all have new addresses update the configuration, once',
-  { timeout: 120_000 },
-  async () => {
-    servers.startAll()
-    await put(await servers.leader(), 'x', 'before')
-    // Change the members once, so that the addresses are in the log.
-    const body = JSON.stringify({ priorities: { a: 1 } })
-    const { http } = await servers.leader()
-    expect((await fetch(`${http}/members`, { method: 'POST', body })).status).toBe(200)
-    await Promise.all(servers.ids.map((id) => servers.stop(id, 'SIGTERM')))
+test('servers that all have new addresses update the configuration, once', async () => {
+  servers.startAll()
+  await put(await servers.leader(), 'x', 'before')
+  // Change the members once, so that the addresses are in the log.
+  const body = JSON.stringify({ priorities: { a: 1 } })
+  const { http } = await servers.leader()
+  expect((await fetch(`${http}/members`, { method: 'POST', body })).status).toBe(200)
+  await Promise.all(servers.ids.map((id) => servers.stop(id, 'SIGTERM')))
 
-    await servers.move()
-    servers.startAll()
-    await servers.leader()
-    const index = await settled()
-    for (const server of servers.running.values()) expect(await get(server, 'x')).toBe('before')
+  await servers.move()
+  servers.startAll()
+  await servers.leader()
+  const index = await settled()
+  for (const server of servers.running.values()) expect(await get(server, 'x')).toBe('before')
 
-    await Promise.all(servers.ids.map((id) => servers.stop(id, 'SIGTERM')))
-    servers.startAll()
-    await put(await servers.leader(), 'x', 'after')
-    expect(await settled()).toBe(index)
-  },
-)
+  await Promise.all(servers.ids.map((id) => servers.stop(id, 'SIGTERM')))
+  servers.startAll()
+  await put(await servers.leader(), 'x', 'after')
+  expect(await settled()).toBe(index)
+})

@@ -19,26 +19,22 @@ beforeEach(async () => {
   for (const { id, address } of places) {
     servers.start(id, { founders: [], args: [...members, '--clients', address] })
   }
-  store = connect({ servers: places.map(({ address }) => address), timeout: 20_000 })
+  store = connect({ servers: places.map(({ address }) => address) })
 })
 afterEach(async () => {
   store.close()
   await servers.close()
 })
 
-test(
-  'the writes of a client keep their order, even if the leader is killed',
-  { timeout: 120_000 },
-  async () => {
-    const leader = await servers.leader()
-    const values = Array.from({ length: 10_000 }, (_, i) => `${i}`)
-    const changes = lastValueFrom(store.watch('last', 1).pipe(take(values.length), toArray()))
-    const puts = values.map((value) => lastValueFrom(store.put('last', value)))
-    await Promise.all([...puts, puts[0]!.then(() => servers.stop(leader.id, 'SIGKILL'))])
-    const decoder = new TextDecoder()
-    const seen = (await changes).map((change) =>
-      change.type === 'put' ? decoder.decode(change.value) : change.type,
-    )
-    expect(seen).toEqual(values)
-  },
-)
+test('the writes of a client keep their order, even if the leader is killed', async () => {
+  const leader = await servers.leader()
+  const values = Array.from({ length: 10_000 }, (_, i) => `${i}`)
+  const changes = lastValueFrom(store.watch('last', 1).pipe(take(values.length), toArray()))
+  const puts = values.map((value) => lastValueFrom(store.put('last', value)))
+  await Promise.all([...puts, puts[0]!.then(() => servers.stop(leader.id, 'SIGKILL'))])
+  const decoder = new TextDecoder()
+  const seen = (await changes).map((change) =>
+    change.type === 'put' ? decoder.decode(change.value) : change.type,
+  )
+  expect(seen).toEqual(values)
+})

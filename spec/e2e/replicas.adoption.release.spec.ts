@@ -35,7 +35,6 @@ it('a cluster of 0.2 becomes replicas one server at a time, with its ids and dat
       transport,
       priorities: { a: 1 },
       log: false,
-      proposeTimeout: 45_000,
     })
     const running = node.connect()
     onTestFinished(() => running.unsubscribe())

@@ -10,7 +10,6 @@ it.skipIf(process.platform === 'darwin')(
   { timeout: 300_000 + ROUNDS * 30_000 },
   async () => {
     const pods = await deployment(tmpdir(), {
-      proposeTimeout: 45_000,
       snapshotEntries: 1_000,
       snapshotTailBytes: 1 << 16,
     })

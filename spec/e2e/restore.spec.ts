@@ -46,7 +46,7 @@ test('a client that stays connected sees the restored state, and no restore uses
     WebSocket,
   })
   onTestFinished(() => client.close())
-  const shop = coordinate(client, { timeout: 60_000 })
+  const shop = coordinate(client)
   const [mails, flag] = [shop.queue('mails'), shop.shared('flag', 'initial')]
   const kept = await mails.add('kept')
   await flag.set('saved')

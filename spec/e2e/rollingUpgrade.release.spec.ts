@@ -59,7 +59,6 @@ function startLoad(clients: readonly Create[]) {
 
 test.each(['0.1', '0.2', '0.7', '0.8'] as const)(
   'no write with retries fails while three servers of version %s are upgraded one by one',
-  { timeout: 180_000 },
   async (release) => {
     const program = await released('kv/cli.ts', release)
     const servers = await Servers.create()

@@ -9,7 +9,7 @@ const programWith = (options: string, more: string): string => `
   import { replica } from 'rxraft/replica'
 
   const machine = { initial: 0, apply: (count, by) => [count + by, count + by] }
-  const node = await replica({ machine, directory: 'data', sameHost: true, proposeTimeout: 45_000, ${options} })
+  const node = await replica({ machine, directory: 'data', sameHost: true, ${options} })
   node.onStop(() => console.log('stopping'))
   ${more}
   console.log('count', await node.apply(1))`
@@ -24,16 +24,6 @@ const OWN_LISTENER = `
   })`
 
 const OWN_FUNCTION = "handleSignals: (node) => node.leave().then(() => console.log('own function'))"
-
-/**
- * A busy host makes a join or a handshake slow, and the log says so. In virtual time, a scenario of
- * `sameHostScenarios.ts` shows that a timely hand-over warns of nothing.
- */
-const OF_SLOW_HOST =
-  /If that lasts|waits for a standby|event loop stalled|handshake within|handshake failed.*ECONNRESET/
-
-const warningsOf = (child: Child): string[] =>
-  child.lines('stderr').filter((line) => !OF_SLOW_HOST.test(line))
 
 function install(program: string) {
   const folder = folderWith(program)
@@ -52,8 +42,8 @@ it.each([
   const other = start()
   await other.line(0)
   expect(await voter.end('SIGTERM')).toEqual({ code, signal: null })
-  expect([voter.lines(), warningsOf(other)]).toEqual([['count 1', ...lines], []])
-  expect(warningsOf(voter)).toEqual([
+  expect([voter.lines(), other.lines('stderr')]).toEqual([['count 1', ...lines], []])
+  expect(voter.lines('stderr')).toEqual([
     expect.stringMatching(/ began a new, empty cluster in .*data, /),
   ])
 })
@@ -80,7 +70,7 @@ it('SQLite in a worker thread has a database in each place', async () => {
     import { replica } from 'rxraft/replica'
 
     const machine = sqlite(new URL('sum.js', import.meta.url))
-    const node = await replica({ machine, directory: 'data', sameHost: true, proposeTimeout: 45_000 })
+    const node = await replica({ machine, directory: 'data', sameHost: true })
     console.log(await node.apply(1), machine.location.path)`)
   const module = `
     import { sqlite } from 'rxraft/machine/sqlite'

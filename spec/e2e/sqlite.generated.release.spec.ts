@@ -18,7 +18,6 @@ import {
   type Server,
 } from '../adapters/machine/servers.ts'
 import { drivers, temporaryPath } from '../adapters/machine/support.ts'
-import { steadyTime } from '../support/steadyScheduler.ts'
 
 const CASES = Number(process.env.SQLITE_RUNS ?? 3)
 
@@ -53,7 +52,7 @@ const releaseOf = (...migrations: string[]): Release => ({
   migrations,
   apply,
   query,
-  settings: { ...steadyTime, electionTimeout: [50, 100], heartbeat: 10, fingerprintEntries: 8 },
+  settings: { electionTimeout: [50, 100], heartbeat: 10, fingerprintEntries: 8 },
   ...(process.env.SQLITE_THREAD === 'worker' && { library: { raft, sqlite: inWorker } }),
 })
 

@@ -59,59 +59,52 @@ function confirmedIn(directory: string): string | undefined {
   return confirmed ? identity : undefined
 }
 
-test(
-  'a cluster of the first release is upgraded under load, server by server',
-  { timeout: 120_000 },
-  async () => {
-    // Start another cluster with the same name and the same server ids.
-    for (const id of ['b', 'c']) others.start(id, { program })
-    for (const id of servers.ids) servers.start(id, { program })
-    await servers.leader()
-    const writers = ['x', 'y'].map((name) => new Writer(name, servers.running))
-    const acknowledged = (): Acknowledged[] => writers.flatMap((writer) => writer.acknowledged)
+test('a cluster of the first release is upgraded under load, server by server', async () => {
+  // Start another cluster with the same name and the same server ids.
+  for (const id of ['b', 'c']) others.start(id, { program })
+  for (const id of servers.ids) servers.start(id, { program })
+  await servers.leader()
+  const writers = ['x', 'y'].map((name) => new Writer(name, servers.running))
+  const acknowledged = (): Acknowledged[] => writers.flatMap((writer) => writer.acknowledged)
 
-    const identities = (): unknown[] => servers.ids.map((id) => confirmedIn(join(servers.data, id)))
+  const identities = (): unknown[] => servers.ids.map((id) => confirmedIn(join(servers.data, id)))
 
-    /** Stops a server, starts it with another version, and waits until it has caught up. */
-    const restart = async (id: string, signal: NodeJS.Signals, options = {}): Promise<void> => {
-      await servers.stop(id, signal)
-      const before = acknowledged().length
-      await eventually(
-        () => acknowledged().length > before + 50 || undefined,
-        `writes without ${id}`,
-      )
-      const last = acknowledged().at(-1)!.index
-      await whenApplied(servers.start(id, options), last)
-    }
+  /** Stops a server, starts it with another version, and waits until it has caught up. */
+  const restart = async (id: string, signal: NodeJS.Signals, options = {}): Promise<void> => {
+    await servers.stop(id, signal)
+    const before = acknowledged().length
+    await eventually(() => acknowledged().length > before + 50 || undefined, `writes without ${id}`)
+    const last = acknowledged().at(-1)!.index
+    await whenApplied(servers.start(id, options), last)
+  }
 
-    await eventually(() => acknowledged().length > 200 || undefined, 'writes')
-    await restart('a', 'SIGTERM')
-    await restart('b', 'SIGKILL')
-    await restart('b', 'SIGTERM', { program })
-    await restart('b', 'SIGTERM')
-    // Until all servers are upgraded, the cluster has no identity.
-    expect(identities()).toEqual([undefined, undefined, undefined])
-    await restart('c', 'SIGKILL')
+  await eventually(() => acknowledged().length > 200 || undefined, 'writes')
+  await restart('a', 'SIGTERM')
+  await restart('b', 'SIGKILL')
+  await restart('b', 'SIGTERM', { program })
+  await restart('b', 'SIGTERM')
+  // Until all servers are upgraded, the cluster has no identity.
+  expect(identities()).toEqual([undefined, undefined, undefined])
+  await restart('c', 'SIGKILL')
 
-    await eventually(
-      () => (identities().includes(undefined) ? undefined : true),
-      'a confirmed identity in each directory',
-    )
-    expect(new Set(identities()).size).toBe(1)
-    await restart('a', 'SIGTERM', { program })
-    await restart('a', 'SIGKILL')
-    expect(new Set(identities()).size).toBe(1)
+  await eventually(
+    () => (identities().includes(undefined) ? undefined : true),
+    'a confirmed identity in each directory',
+  )
+  expect(new Set(identities()).size).toBe(1)
+  await restart('a', 'SIGTERM', { program })
+  await restart('a', 'SIGKILL')
+  expect(new Set(identities()).size).toBe(1)
 
-    await servers.stop('c', 'SIGTERM')
-    expect(await put(await others.leader(), 'other', 'cluster')).toBeDefined()
-    await others.stop('c', 'SIGTERM')
-    const stranger = servers.start('c', { data: join(others.data, 'c') })
-    expect(await stranger.exited).toMatchObject({ code: 1 })
-    expect(stranger.output()).toContain('belongs to a cluster without an identity')
-    expect(stranger.output()).toContain('Give c its own directory')
-    servers.start('c')
+  await servers.stop('c', 'SIGTERM')
+  expect(await put(await others.leader(), 'other', 'cluster')).toBeDefined()
+  await others.stop('c', 'SIGTERM')
+  const stranger = servers.start('c', { data: join(others.data, 'c') })
+  expect(await stranger.exited).toMatchObject({ code: 1 })
+  expect(stranger.output()).toContain('belongs to a cluster without an identity')
+  expect(stranger.output()).toContain('Give c its own directory')
+  servers.start('c')
 
-    await Promise.all(writers.map((writer) => writer.stop()))
-    for (const server of servers.running.values()) await expectAll(server, acknowledged())
-  },
-)
+  await Promise.all(writers.map((writer) => writer.stop()))
+  for (const server of servers.running.values()) await expectAll(server, acknowledged())
+})

@@ -28,7 +28,6 @@ import { nodeRoutes, type NodeServices } from '../../extensions/admin/routes.ts'
 import { storeRoutes } from '../../kv/http/routes.ts'
 import type { KeyServices } from '../../kv/http/service.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
-import { steadyScheduler, steadyTime } from '../support/steadyScheduler.ts'
 import { page } from '../../extensions/admin/application/page.ts'
 import { pageRoutes } from '../../extensions/admin/http/pageRoutes.ts'
 
@@ -98,7 +97,7 @@ export const places = {
   b: '127.0.0.1:7002 http://127.0.0.1:8002',
 }
 
-const quick = { ...steadyTime, heartbeat: 5, electionTimeout: [10, 20] as const }
+const quick = { heartbeat: 5, electionTimeout: [10, 20] as const }
 
 /** Starts the HTTP API with a real node. Default: a cluster of one, in memory. */
 export async function start(
@@ -179,7 +178,7 @@ export const led = (): Options => ({
   transport: fromB((outbound$) =>
     merge(
       outbound$.pipe(ignoreElements()),
-      interval(10, steadyScheduler).pipe(
+      interval(10).pipe(
         map((round): Message => ({ type: 'heartbeat', term: 7, commit: 0, commitTerm: 0, round })),
       ),
     ),

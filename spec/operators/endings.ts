@@ -226,7 +226,7 @@ export function describeEndings(numRuns: number): void {
     for (const [title, cause] of Object.entries(CAUSES)) {
       if (name === 'query' && cause.onlyCommands) continue
       const first = (seed += VALUES)
-      it(`${name} says what has happened, if ${title} ends it`, { timeout: 300_000 }, async () => {
+      it(`${name} says what has happened, if ${title} ends it`, async () => {
         // One value in flight and one in the buffer always fit.
         for (const point of below(VALUES).slice(cause.source === 'overflows' ? 2 : 0)) {
           const property = fc.asyncProperty(fc.constant(point), SETUPS, (at, setup) =>

@@ -1,7 +1,8 @@
 import fc from 'fast-check'
-import { chai } from 'vitest'
+import { beforeAll, chai } from 'vitest'
 // This file runs before each spec, and what it imports once in each process.
 import './equalBytes.ts'
+import { catchUpWithCalendar } from './patience.ts'
 import { recordProcessorTime } from './processorTime.ts'
 
 // Property tests try the same values in every run, unless `SEED` asks for others.
@@ -9,6 +10,8 @@ fc.configureGlobal({ seed: Number(process.env['SEED'] ?? 1) })
 
 // The summary of CI has no diff, so the message of a failure must show the values.
 chai.config.truncateThreshold = 600
+
+beforeAll(catchUpWithCalendar)
 
 const costs = process.env['COSTS']
 if (costs !== undefined && process.platform === 'linux') recordProcessorTime(costs)

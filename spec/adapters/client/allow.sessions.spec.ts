@@ -8,7 +8,6 @@ import { sqlite } from '../../../adapters/machine/sqlite.ts'
 import { memory } from '../../../adapters/storage/memory.ts'
 import type { Storage } from '../../../lib/types/adapterTypes.ts'
 import { raft } from '../../support/production.ts'
-import { steadyTime } from '../../support/steadyScheduler.ts'
 import { temporaryDirectories } from '../storage/directories.ts'
 import { ALL } from './allowRig.ts'
 import { counter, site, TestCluster } from './harness.ts'
@@ -37,7 +36,7 @@ it.each(['its log', 'a snapshot', 'SQLite'])(
       })
     async function start() {
       const machine = (from === 'SQLite' ? database() : counter) as typeof counter
-      const node = raft({ id: 'a', machine, storage, snapshotTailBytes: 0, ...steadyTime })
+      const node = raft({ id: 'a', machine, storage, snapshotTailBytes: 0 })
       const server = await site(node, { allow: ALL })
       onTestFinished(() => server.stop())
       await node.ready()

@@ -2,7 +2,7 @@ import { firstValueFrom, NEVER, type SchedulerLike } from 'rxjs'
 import type { Allow, WatchSource } from '../../../adapters/client/server.ts'
 import type { Notice } from '../../../lib/protocol/storage.ts'
 import type { RaftNode } from '../../../lib/types/node.ts'
-import { steadyScheduler } from '../../support/steadyScheduler.ts'
+import { monotonicScheduler } from '../../../lib/support/monotonic.ts'
 
 export const yes = (): true => true
 
@@ -36,10 +36,10 @@ export const IN_A_HURRY = {
   helloTimeout: 600_000,
   idleTimeout: 600_000,
   scheduler: {
-    now: () => steadyScheduler.now() * SPEED,
+    now: () => monotonicScheduler.now() * SPEED,
     // Only the timers of checks are this short and run once.
     schedule: (work: () => void, delay = 0, state?: unknown) =>
-      steadyScheduler.schedule(work, delay <= 5_000 ? delay / SPEED : delay, state),
+      monotonicScheduler.schedule(work, delay <= 5_000 ? delay / SPEED : delay, state),
   } as SchedulerLike,
 }
 

@@ -21,7 +21,6 @@ import type { DiskSpace } from '../../../lib/protocol/storage.ts'
 import { combine } from '../../../node/main.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { raft } from '../../support/production.ts'
-import { steadyTime } from '../../support/steadyScheduler.ts'
 import { temporaryDirectories } from '../storage/directories.ts'
 import { ALL, IN_A_HURRY } from './allowRig.ts'
 import { clientOf, counter, site, TestCluster, Wire, type TestServer } from './harness.ts'
@@ -56,7 +55,8 @@ async function open(options: object = {}, more: (id: string) => object = () => (
   async function start(id: string, members = [...'abc']) {
     const node = raft({
       ...{ id, members, machine: counter, storage: memory(), transport: net.join(id) },
-      ...{ ...steadyTime, heartbeat: 20, log: false },
+      heartbeat: 20,
+      log: false,
       electionTimeout: id === 'a' ? [200, 300] : [60_000, 70_000],
       ...more(id),
     })
@@ -125,7 +125,7 @@ it('commands are applied once and in order, while the leader and the server of t
   const allow = { ...ALL, command: (by: number) => by % 7 > 0 || Promise.resolve(true) }
   const servers = await TestCluster.open('abc', { allow }, limits)
   const wire = await Wire.to((await servers.follower()).address)
-  const client = clientOf({ servers: [wire.address], backoff: [1, 5], timeout: 60_000 })
+  const client = clientOf({ servers: [wire.address], backoff: [1, 5] })
   const commands = Array.from({ length: 1_200 }, (_, i) => 2_000 + i)
   const transfers: Promise<unknown>[] = []
   const send = (command: number, i: number) => {
@@ -220,7 +220,7 @@ it('a server that becomes a witness greets again, and its requests go on at anot
   const { a, b, start } = await open({ watch })
   const witness = await start('w', [])
   const wire = await Wire.to(witness.address)
-  const client = clientOf({ servers: [wire.address], timeout: 60_000 })
+  const client = clientOf({ servers: [wire.address] })
   const early = await RawCaller.to(witness.address)
   await lastValueFrom(a.node.change({ witnesses: ['w'] }))
   await eventually(() => early.raw.isClosed)

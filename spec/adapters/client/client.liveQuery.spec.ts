@@ -4,7 +4,6 @@ import { memory } from '../../../adapters/storage/memory.ts'
 import { network } from '../../../adapters/transport/memory.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { raft } from '../../support/production.ts'
-import { steadyTime } from '../../support/steadyScheduler.ts'
 import { ALL, IN_A_HURRY } from './allowRig.ts'
 import { clientOf, counter, site, TestCluster, useWireHere, Wire } from './harness.ts'
 import { RawCaller } from './rawCaller.ts'
@@ -56,8 +55,13 @@ async function withLaggard() {
   })
   async function start(id: string) {
     const node = raft({
-      ...{ id, members: [...'abc'], machine: counter, storage: memory(), transport: net.join(id) },
-      ...{ ...steadyTime, heartbeat: 20, log: false },
+      id,
+      members: [...'abc'],
+      machine: counter,
+      storage: memory(),
+      transport: net.join(id),
+      heartbeat: 20,
+      log: false,
       electionTimeout: id === 'a' ? [200, 300] : [60_000, 70_000],
     })
     const server = await site(node, IN_A_HURRY)

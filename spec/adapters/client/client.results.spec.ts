@@ -7,7 +7,6 @@ import { sqlite } from '../../../adapters/machine/sqlite.ts'
 import { memory } from '../../../adapters/storage/memory.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { raft } from '../../support/production.ts'
-import { steadyTime } from '../../support/steadyScheduler.ts'
 import { temporaryDirectories } from '../storage/directories.ts'
 import { traces } from './allowRig.ts'
 import {
@@ -88,7 +87,7 @@ describe.each(['a reducer', 'SQLite'])('with %s', (kind) => {
     mkdirSync(directory, { recursive: true })
     return async () => {
       const own = kind === 'SQLite' ? database(directory) : machine
-      const node = raft({ id: 'a', machine: own, storage, proposeTimeout: 60_000, ...steadyTime })
+      const node = raft({ id: 'a', machine: own, storage })
       const server = await site(node, {})
       onTestFinished(() => server.stop())
       await node.ready()
@@ -112,7 +111,7 @@ describe.each(['a reducer', 'SQLite'])('with %s', (kind) => {
     const start = starter()
     const before = await start()
     const wire = await Wire.to(before.address)
-    const client = clientOf({ servers: [wire.address], timeout: 120_000, idleTimeout: 600_000 })
+    const client = clientOf({ servers: [wire.address], idleTimeout: 600_000 })
     await client.apply(1)
     wire.isDeaf = true
     const calls = Promise.allSettled([client.apply(2 * MIB), client.apply(1)])

@@ -6,7 +6,6 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import { WebSocketServer } from 'ws'
 import { serveWebSockets } from '../../../adapters/client/websocket.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
-import { steadyScheduler } from '../../support/steadyScheduler.ts'
 import { ALL } from './allowRig.ts'
 import { clientOf, TestCluster, useWireHere, Wire } from './harness.ts'
 import { RawCaller } from './rawCaller.ts'
@@ -16,7 +15,7 @@ async function application(options: object = {}) {
   useWireHere('ws')
   const { node, address: other } = await (await TestCluster.open('a')).leader()
   const server = createServer()
-  const shared = { cluster: 'shop', server, WebSocketServer, scheduler: steadyScheduler }
+  const shared = { cluster: 'shop', server, WebSocketServer }
   const serving = serveWebSockets(node, { ...shared, ...options }).subscribe()
   onTestFinished(() => (serving.unsubscribe(), void server.close()))
   await once(server.listen(0, '127.0.0.1'), 'listening')

@@ -19,7 +19,6 @@ import type { Notice } from '../../../lib/protocol/storage.ts'
 import type { Machine, RaftNode, RaftOptions } from '../../../node/main.ts'
 import { RawClient } from '../transport/rawClient.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
-import { steadyScheduler, steadyTime } from '../../support/steadyScheduler.ts'
 import { raft } from '../../support/production.ts'
 
 /** A counter that returns its new value in words. It throws for 1000. */
@@ -90,7 +89,6 @@ export class TestCluster {
         transport: net.join(id),
         storage: memory(),
         ...(ids.length === 1 ? ALONE : TOGETHER),
-        ...steadyTime,
         ...more,
       })
       sites.all.push(await site(node, typeof options === 'function' ? options(id) : options))
@@ -133,7 +131,6 @@ export function clientOf(options: Connect & { servers: readonly string[] }): Tes
     cluster: 'shop',
     machine: counter,
     WebSocket,
-    scheduler: steadyScheduler,
     ...options,
   })
   onTestFinished(() => client.close())
@@ -145,7 +142,7 @@ export function dialOnce(
   address: string,
   options: Connect = {},
 ): Promise<ConnectionFailure | undefined> {
-  const config = resolveClientConfig({ cluster: 'shop', scheduler: steadyScheduler, ...options })
+  const config = resolveClientConfig({ cluster: 'shop', ...options })
   const names = new KnownNames(config.scheduler)
   const web = nodeWebSocketConnector(config, options.WebSocket ?? WebSocket, names)
   const endpoint = web(address) ?? tcpConnector(config, names)(address)!
@@ -165,7 +162,7 @@ export function dialOnce(
 /** Starts a node with a port for clients. */
 export async function site(node: Node, options: Options): Promise<TestServer> {
   const notices: Notice[] = []
-  const port = { cluster: 'shop', listen: '127.0.0.1:0', scheduler: steadyScheduler, ...options }
+  const port = { cluster: 'shop', listen: '127.0.0.1:0', ...options }
   const notices$ = wireName === 'tcp' ? serveClients(node, port) : serveWebSockets(node, port)
   const serving = notices$.subscribe({
     next: (notice) => notices.push(notice),

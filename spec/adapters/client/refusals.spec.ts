@@ -15,7 +15,6 @@ import type { Notice } from '../../../lib/protocol/storage.ts'
 import { metrics, prometheusText } from '../../../node/metrics/index.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { released } from '../../../tools/rig/released.ts'
-import { steadyScheduler } from '../../support/steadyScheduler.ts'
 import { clientOf, connectRaw, dialOnce, HELLO, TestCluster } from './harness.ts'
 
 type Options = Partial<ServeWebSocketsOptions<number, string, string>>
@@ -41,7 +40,6 @@ async function open(options: Options, serve = serveWebSockets) {
   const serving = serve(node, {
     cluster: 'shop',
     server,
-    scheduler: steadyScheduler,
     ...options,
   }).subscribe()
   onTestFinished(() => (serving.unsubscribe(), void server.close()))

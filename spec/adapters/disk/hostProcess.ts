@@ -23,7 +23,6 @@ try {
       machine: machineOf(),
       storage,
       log: false,
-      proposeTimeout: 90_000,
     })
     node.connect()
     await node.apply('x'.repeat(100_000))

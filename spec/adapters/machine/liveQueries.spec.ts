@@ -9,7 +9,6 @@ import { network } from 'rxraft/transport/memory'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { collect } from '../../node/streams/support.ts'
 import { releaseUnless } from '../../support/releaseTier.ts'
-import { steadyTime } from '../../support/steadyScheduler.ts'
 import { drivers, temporaryPath } from './support.ts'
 
 type Result = { rows: unknown[]; run: number }
@@ -27,8 +26,6 @@ const UNTRACKED = [
   "(select date('now') > '2000')",
   '(select random() * 0)',
 ]
-
-const patience = { interval: 2, timeout: 20_000 }
 
 async function start(machine: Counted, more: object, storage = memory()) {
   const node = raft({ id: 'a', machine, storage, strict: false, log: false, ...more })
@@ -52,11 +49,11 @@ async function expectRuns(
   })
   const withRuns = (count: number) =>
     views.filter(({ seen }) => seen.length >= count).map(({ source }) => source)
-  await expect.poll(() => withRuns(1), patience).toEqual(sources)
+  await expect.poll(() => withRuns(1)).toEqual(sources)
   await change()
   for (const { sql, seen } of views)
-    await expect.poll(() => seen.at(-1)?.rows, patience).toEqual((await node.read(sql)).rows)
-  await expect.poll(() => withRuns(2), patience).toEqual(expected)
+    await expect.poll(() => seen.at(-1)?.rows).toEqual((await node.read(sql)).rows)
+  await expect.poll(() => withRuns(2)).toEqual(expected)
   end$.next()
 }
 
@@ -123,10 +120,10 @@ describe.each(KINDS)('with %s, a live query sees the row of', (kind) => {
   it.each(machines)('every path that writes, %s', async (_, machineOf, pureQueries) => {
     const node = await start(await machineOf(), { pureQueries })
     const counts = collect(node.liveQuery('select n from other'), ({ rows }) => rows.length)
-    await expect.poll(() => counts, patience).toEqual([0])
+    await expect.poll(() => counts).toEqual([0])
     for (const [i, [path, write]] of Object.entries(WRITES).entries()) {
       await write(node)
-      await expect.poll(() => counts.at(-1), { ...patience, message: path }).toBe(i + 1)
+      await expect.poll(() => counts.at(-1), { message: path }).toBe(i + 1)
     }
   })
 })
@@ -171,8 +168,13 @@ async function threeServers(kind: (typeof KINDS)[number]) {
   const decode = (bytes: Uint8Array) => codec.decode(bytes).replace('right', 'wrong')
   const startOne = async (id: string) =>
     start(await create(id === 'c' ? kind : kind === 'a worker thread' ? drivers[0]! : kind), {
-      ...{ id, members: [...'abc'], transport: net.join(id), pureQueries: true, ...steadyTime },
-      ...{ heartbeat: 20, snapshotTailBytes: 0, codec: id === 'c' ? { ...codec, decode } : codec },
+      id,
+      members: [...'abc'],
+      transport: net.join(id),
+      pureQueries: true,
+      heartbeat: 20,
+      snapshotTailBytes: 0,
+      codec: id === 'c' ? { ...codec, decode } : codec,
       electionTimeout: id === 'a' ? [400, 500] : [60_000, 70_000],
     })
   const [a, , c] = await Promise.all([startOne('a'), startOne('b'), startOne('c')])
@@ -198,7 +200,7 @@ describe.each(KINDS)('with pureQueries and %s', (kind) => {
       const views = queries.map((sql) => collect(c.liveQuery(sql), ({ rows }) => rows))
       const expectFresh = async () => {
         const fresh = await Promise.all(queries.map(async (sql) => (await a.read(sql)).rows))
-        await expect.poll(() => views.map((seen) => seen.at(-1)), patience).toEqual(fresh)
+        await expect.poll(() => views.map((seen) => seen.at(-1))).toEqual(fresh)
       }
       const play = async (phase: number) => {
         const seed = 10 * Number(process.env.SEED ?? 1) + phase
@@ -209,7 +211,7 @@ describe.each(KINDS)('with pureQueries and %s', (kind) => {
       }
       const addOther = () => a.apply('insert into other values (1)')
       const expectRestore = async (count: number) => {
-        await expect.poll(() => restores, patience).toHaveLength(count)
+        await expect.poll(() => restores).toHaveLength(count)
         await expectFresh()
         await expectRuns(c, TRACKED, addOther, ['titles', 'other'])
         await play(1 + count)
@@ -239,7 +241,7 @@ describe('a query that reads an outside variable', () => {
     const node = await start(sqlite(temporaryPath(), options), { pureQueries: true, strict: true })
     const seen = collect(node.liveQuery(query))
     await node.apply(command)
-    await expect.poll(() => String(seen[1]), { timeout: 20_000 }).toContain(query)
+    await expect.poll(() => String(seen[1])).toContain(query)
   })
 
   it('fails machineLaws, which a pure one passes', async () => {

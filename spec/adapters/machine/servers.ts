@@ -79,8 +79,6 @@ export class Server {
       storage: this.storage,
       transport: this.net.join(id),
       snapshotTailBytes: 0,
-      proposeTimeout: 60_000,
-      queryTimeout: 60_000,
       log: (notice) => this.#notices$.next(notice),
       ...settings,
     })

@@ -53,17 +53,15 @@ const peer =
   }
 
 /** A probe has one try, while the other cases keep the process busy. */
-const patient = { connectTimeout: 45_000, helloTimeout: 45_000 }
 
 const probe =
   (kind: Protection): Case =>
   async () => {
     const port = ports.pop()!
-    await start(
-      'b',
-      tcp({ ...optionsOf(kind, 'b', port), ...patient, answerProbe: () => 'b' }),
-    ).noticed('listening')
-    const send = prober({ ...optionsOf(kind, 'a', 0), ...patient })
+    await start('b', tcp({ ...optionsOf(kind, 'b', port), answerProbe: () => 'b' })).noticed(
+      'listening',
+    )
+    const send = prober({ ...optionsOf(kind, 'a', 0) })
     const ask = () => firstValueFrom(send(`${NAME}:${port}`, ''))
     await ask()
     return ask

@@ -157,7 +157,7 @@ const FATES: readonly ((length: number) => CallOutcome)[] = [
   () => 'fails after',
 ]
 
-describe('a crash while snapshots are taken and the log is compacted', { timeout: 300_000 }, () => {
+describe('a crash while snapshots are taken and the log is compacted', () => {
   it('a crash at any step of a compaction loses no data [F7] [bug 27] [bug 28]', async () => {
     let deaths = 0
     for (let nth = 1; ; nth++) {

@@ -198,7 +198,7 @@ describe('a torn tail is cut off', () => {
   })
 })
 
-describe('damage is refused', { timeout: 240_000 }, () => {
+describe('damage is refused', () => {
   it('a bit flip anywhere in a middle record is refused [F15] [bug 33]', async () => {
     for (const i of [0, 1, 2]) {
       for (let at = offsets[i]!; at < offsets[i + 1]!; at++) {

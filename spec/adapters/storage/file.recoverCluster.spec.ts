@@ -37,7 +37,6 @@ import {
 } from '../../../extensions/testing/laws/storage/run.ts'
 import { directory, directoryWith, flipped, segmentsIn, without } from './compactedLog.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
-import { steadyTime } from '../../support/steadyScheduler.ts'
 
 const of = (path: string, cluster: string) =>
   file(path, { cluster, segmentSize: 16 << 10, unsafeNoFsync: true })
@@ -78,7 +77,6 @@ const serving = (id: string, storage: Storage, members: string[], net = network(
     electionTimeout: [100, 200],
     heartbeat: 10,
     diskStall: Infinity,
-    ...steadyTime,
     snapshotEntries: Number.MAX_SAFE_INTEGER,
   })
 

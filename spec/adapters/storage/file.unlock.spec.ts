@@ -16,7 +16,7 @@ async function started() {
   const node = raft({ id: 'a', machine, storage: file(directory), proposeTimeout: Infinity })
   node.connect()
   await node.apply(1)
-  return { directory, stop: () => node.stop({ timeout: 60_000 }) }
+  return { directory, stop: () => node.stop() }
 }
 
 it('the directory is free when stop() resolves', async () => {

@@ -2,7 +2,6 @@ import { afterEach } from 'vitest'
 import { tcp, type TcpOptions } from '../../../adapters/transport/tcp.ts'
 import type { NodeId } from '../../../lib/protocol/types.ts'
 import { freeAddresses, start, type TestPeer } from './testPeer.ts'
-import { steadyScheduler } from '../../support/steadyScheduler.ts'
 
 /** Servers of the cluster `spec` on ports of this machine. They stop when a test ends. */
 export interface TestServers {
@@ -21,7 +20,7 @@ export function testServers(): TestServers {
     addresses: (...ids) => freeAddresses(ids),
     run: (id, peers, more = {}) => {
       const options = { id, cluster: 'spec', listen: peers[id]!, peers, ...more }
-      const peer = start(id, tcp({ scheduler: steadyScheduler, ...options }))
+      const peer = start(id, tcp({ ...options }))
       endings.push(() => peer.stop())
       return peer
     },

@@ -9,7 +9,6 @@ import { meet, heartbeat, reach, type TestPeer } from './testPeer.ts'
 import { ping, connectRaw, type RawClient } from './rawClient.ts'
 import type { TcpOptions } from '../../../adapters/transport/tcp.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
-import { steadyScheduler } from '../../support/steadyScheduler.ts'
 
 const { addresses, run, closing } = testServers()
 
@@ -87,7 +86,7 @@ describe('before the hello', () => {
 
   it('a connection without a hello ends in time, even if a byte arrives now and then [F56]', async () => {
     const { a, at } = await alone({ helloTimeout: 200 })
-    const began = steadyScheduler.now()
+    const began = performance.now()
     const silent = await come(at)
     const slow = await come(at)
     const hello = frame(
@@ -98,7 +97,7 @@ describe('before the hello', () => {
     const drip = setInterval(() => slow.write(hello.subarray(sent, ++sent)), 20)
     await Promise.all([silent.closed(), slow.closed()])
     clearInterval(drip)
-    expect(steadyScheduler.now() - began).toBeGreaterThanOrEqual(200)
+    expect(performance.now() - began).toBeGreaterThanOrEqual(200)
     await a.noticed('peer-refused', /no handshake within 200 ms/)
   })
 

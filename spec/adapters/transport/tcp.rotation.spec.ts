@@ -6,7 +6,6 @@ import { expect, it } from 'vitest'
 import { prober, type TcpOptions } from '../../../adapters/transport/tcp.ts'
 import { openSocket } from '../../../adapters/transport/tcp/dialer.ts'
 import { resolveSettings } from '../../../adapters/transport/tcp/settings.ts'
-import { steadyScheduler } from '../../support/steadyScheduler.ts'
 import { testServers } from './harness.ts'
 import { connectRawTls } from './rawClient.ts'
 import { meet } from './testPeer.ts'
@@ -26,7 +25,6 @@ const optionsOf = (id: string, secret: Secret): TcpOptions => ({
   cluster: 'spec',
   listen: '127.0.0.1:0',
   peers: {},
-  scheduler: steadyScheduler,
   secret,
 })
 

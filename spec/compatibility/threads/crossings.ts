@@ -58,11 +58,10 @@ export async function crossingsOf(node: Omit<NodeOf<typeof machine>, ThreadOnly>
   const server = createServer().listen(0, '127.0.0.1')
   await Promise.all([once(server, 'listening'), node.ready()])
   const check = (call: Call) => ((call.value = VALUES[call.checked!]!()), true)
-  const patient = { cluster: 'app', helloTimeout: 120_000, idleTimeout: 120_000 }
   const allow = { command: check, query: check }
-  const serving = serveWebSockets(node, { ...patient, server, allow }).subscribe()
+  const serving = serveWebSockets(node, { cluster: 'app', server, allow }).subscribe()
   const servers = [`ws://127.0.0.1:${(server.address() as AddressInfo).port}/clients`]
-  const client = connect({ ...patient, servers, connectTimeout: 120_000, timeout: 120_000 })
+  const client = connect({ cluster: 'app', servers })
   const ways: Record<string, (name: string) => Promise<unknown>> = {
     'in a command': (name) => node.apply({ value: VALUES[name]!() }),
     'in a query': (name) => node.read({ value: VALUES[name]!() }),
@@ -84,6 +83,6 @@ export async function crossingsOf(node: Omit<NodeOf<typeof machine>, ThreadOnly>
   client.close()
   serving.unsubscribe()
   server.close()
-  await node.stop({ timeout: 60_000 })
+  await node.stop()
   return crossings
 }

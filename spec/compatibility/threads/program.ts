@@ -8,7 +8,6 @@ import { crossingsOf, machine } from './crossings.ts'
 const optionsIn = (directory: string) =>
   ({
     ...{ machine, directory, file: { unsafeNoFsync: true } },
-    ...{ proposeTimeout: 120_000, queryTimeout: 120_000 },
     log: false,
   }) as const
 

@@ -6,7 +6,6 @@ import { network } from 'rxraft/transport/memory'
 import { seeded } from 'rxraft/testing'
 import { expect, onTestFinished } from 'vitest'
 import { eventually } from '../../../tools/rig/eventually.ts'
-import { steadyTime } from '../../support/steadyScheduler.ts'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
 import { gotError, gotNotice, outcomeOf } from './remedy.ts'
 
@@ -74,7 +73,6 @@ export class Servers {
   }
 
   #firstOptions(id: string): Options {
-    const patient = { proposeTimeout: 45_000, queryTimeout: 45_000 }
     return {
       members: this.members.includes(id) ? [...this.members] : [],
       machine: sum,
@@ -82,7 +80,7 @@ export class Servers {
       random: () => Math.min(0.3 * 'abcdefgh'.indexOf(id), 0.9) + this.#jitter() / 20,
       strict: false,
       shortcuts: true,
-      ...(this.isReal && { ...steadyTime, ...patient, transport: this.#realNetwork.join(id) }),
+      ...(this.isReal && { transport: this.#realNetwork.join(id) }),
       ...this.optionsOf(id),
     }
   }

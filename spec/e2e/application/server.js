@@ -13,7 +13,6 @@ async function using(name, machine, use) {
     machine,
     storage: file(name, { segmentSize: 1 << 20 }),
     log: false,
-    proposeTimeout: 45_000,
   })
   const running = node.connect()
   console.log(name, ...(await use(node)))

@@ -47,8 +47,6 @@ const node = raft({
   machine: machine(),
   storage: file(data, { segmentSize: 1 << 18 }),
   transport: tcp({ id, cluster: 'shop', listen: peers[id], peers }),
-  proposeTimeout: 45_000,
-  queryTimeout: 45_000,
 })
 node.connect()
 if (kind === 'coordination') orders = coordinate(node).queue('orders')

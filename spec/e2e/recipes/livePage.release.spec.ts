@@ -94,6 +94,6 @@ it('a reader that reads nothing does not hold up a stop', async () => {
   }
   let isClosed = false
   one.node.onStop(() => server.close(() => (isClosed = true)))
-  await one.node.stop({ timeout: 60_000 })
+  await one.node.stop()
   expect(isClosed).toBe(true)
 })

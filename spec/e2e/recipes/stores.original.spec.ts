@@ -12,7 +12,6 @@ import { expiring, type Expiring } from '../../../examples/recipes/expiring.ts'
 import { keyvStore } from '../../../examples/recipes/keyvStore.ts'
 import { limitStore } from '../../../examples/recipes/limitStore.ts'
 import { SessionStore } from '../../../examples/recipes/sessionStore.ts'
-import { steadyTime } from '../../support/steadyScheduler.ts'
 import { anyOf, callsOn, declaredMethods, expectWhole, methodsOf } from './originals.ts'
 import { runs, values, type Call } from './originals.ts'
 import { oneServer } from './support.ts'
@@ -186,7 +185,7 @@ it("replicas with the coordinator run the firings that node-cron's own choice of
   vi.stubEnv('NODE_CRON_RUN', 'true')
   onTestFinished(() => void vi.useRealTimers().unstubAllEnvs())
   const machine = combine({ expiring })
-  const node = raft({ id: 'a', machine, strict: true, now: () => Date.now(), ...steadyTime })
+  const node = raft({ id: 'a', machine, strict: true, now: () => Date.now() })
   node.connect()
   onTestFinished(() => node.stop())
   await node.ready()

@@ -9,7 +9,6 @@ import { io } from 'socket.io-client'
 import { expect, onTestFinished, vi } from 'vitest'
 import { expiring } from '../../../examples/recipes/expiring.ts'
 import { broadcasts } from '../../../examples/recipes/socketAdapter.ts'
-import { steadyTime } from '../../support/steadyScheduler.ts'
 
 /** Lets the server listen, and returns its port. */
 export async function portOf(server: Server): Promise<number> {
@@ -68,7 +67,6 @@ export async function threeServers() {
       strict: true,
       snapshotTailBytes: 0,
       log: false,
-      ...steadyTime,
     }),
   )
   for (const node of nodes) node.connect()

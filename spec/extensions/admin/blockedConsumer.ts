@@ -4,7 +4,6 @@ import { memory } from 'rxraft/storage/memory'
 import { network } from 'rxraft/transport/memory'
 import { onTestFinished } from 'vitest'
 import { counter } from '../replica/support.ts'
-import { steadyTime } from '../../support/steadyScheduler.ts'
 
 const members = ['a', 'b', 'c']
 
@@ -30,7 +29,9 @@ export function mailingCluster(
       return raft({
         ...{ id, members, witnesses: ['c'], storage: storages[i]!, transport: net.join(id) },
         ...{ electionTimeout: [timeout, 2 * timeout], heartbeat: electionTimeout / 4 },
-        ...{ ...steadyTime, ...options, machine, log: false },
+        ...options,
+        machine,
+        log: false,
       })
     })
     running = nodes.map((node) => node.connect())

@@ -126,9 +126,7 @@ describe('admin()', () => {
       const node = connected(raft({ id: 'a', machine, log: false, full$: of(true) }))
       const url = await served(admin(node, { token }))
       await node.ready()
-      await expect
-        .poll(() => cli(url, 'status --check'), { timeout: 20_000 })
-        .toEqual({ code, text: containing(text) })
+      await expect.poll(() => cli(url, 'status --check')).toEqual({ code, text: containing(text) })
       for (const path of ['/healthz', '/readyz']) expect((await ask(url, path)).status).toBe(200)
       expect((await ask(url, '/metrics', { headers })).text).toContain(
         `rxraft_limit_bytes{resource="memory"} ${node.tools.memory()!.limit}\n`,

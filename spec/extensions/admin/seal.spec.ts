@@ -6,7 +6,6 @@ import { asInProduction } from '../../support/production.ts'
 import { LATEST_LEVEL } from '../../../lib/protocol/additions/levels/levels.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { containing } from '../../kv/support.ts'
-import { steadyTime } from '../../support/steadyScheduler.ts'
 import { counter } from '../replica/support.ts'
 import * as NEW from './release.ts'
 import { cli, connected, headers, loadRelease, served, token, urlOf } from './support.ts'
@@ -21,7 +20,7 @@ function servers() {
   const [members, net] = [[...'abc'], network()]
   const storages = new Map(members.map((id) => [id, memory()]))
   const nodes = new Map<string, AnyNode>()
-  const options = { members, witnesses: ['c'], priorities: { a: 9 }, ...steadyTime }
+  const options = { members, witnesses: ['c'], priorities: { a: 9 } }
   return async (id: string, release: typeof NEW, own?: object) => {
     await nodes.get(id)?.stop()
     const machine = (own ?? release.engine.combine(release.parts.coordination)) as never
@@ -41,7 +40,7 @@ const post = (url: string, body: object, sent: object = headers) =>
 it('rxraft status shows the seal that a cluster of 0.6 lacks, and rxraft seal brings it', async () => {
   const start = servers()
   const [a] = await Promise.all([...'abc'].map((id) => start(id, OLD)))
-  await OLD.parts.coordinate(a!, { timeout: 30_000 }).queue('q').setSchedule('s', '0 0 * * *', 1)
+  await OLD.parts.coordinate(a!).queue('q').setSchedule('s', '0 0 * * *', 1)
   const witness = await urlOf(await start('c', NEW))
   const follower = await urlOf(await start('b', NEW))
   const says = (url: string, line: string, text: string) =>
@@ -98,7 +97,7 @@ it('rxraft status shows the seal that a cluster of 0.6 lacks, and rxraft seal br
 it('rxraft upgrade --to says UpgradeBlocked also at a server of an earlier release', async () => {
   const start = servers()
   const [a] = await Promise.all([...'abc'].map((id) => start(id, OLD, counter)))
-  await a!.apply(1, { timeout: 30_000 })
+  await a!.apply(1)
   await (await start('b', NEW, { ...counter, version: 1 })).ready()
   const url = await oldUrlOf(a!)
   await eventually(async () => (await textAt(`${url}/status`)).includes('"b":1'))

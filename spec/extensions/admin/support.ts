@@ -15,7 +15,6 @@ import { run } from '../../../kv/cli/program.ts'
 import { listen } from '../../kv/support.ts'
 import { newDirectory } from '../replica/support.ts'
 import type * as Modules from './release.ts'
-import { steadyTime } from '../../support/steadyScheduler.ts'
 
 export const token = 'the-token-of-these-specs'
 export const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' }
@@ -53,7 +52,7 @@ export async function three<S, C, R, Q, A>(machineOf: (id: string) => Machine<S,
   const start = (id: string, listen: string, members = Object.keys(peers)) => {
     const transport = tcp({ id, listen, peers, cluster: 'shop' })
     const options = { id, members, transport, storage: memory(), fingerprintEntries: 1 }
-    return connected(raft({ ...options, ...steadyTime, machine: machineOf(id), log: false }))
+    return connected(raft({ ...options, machine: machineOf(id), log: false }))
   }
   const nodes = Object.entries(peers).map(([id, listen]) => start(id, listen))
   await Promise.all(nodes.map((node) => node.ready()))

@@ -5,7 +5,6 @@ import { network } from 'rxraft/transport/memory'
 import { expect, it } from 'vitest'
 import { containing } from '../../kv/support.ts'
 import { counter } from '../replica/support.ts'
-import { steadyTime } from '../../support/steadyScheduler.ts'
 import { cli, connected, urlOf } from './support.ts'
 
 it('rxraft upgrade works through a follower and a witness, and says why it fails', async () => {
@@ -15,7 +14,7 @@ it('rxraft upgrade works through a follower and a witness, and says why it fails
     members.map((id, i) => {
       const own = { id, storage: storages[i]!, transport: net.join(id) }
       const roles = { members, witnesses: ['c'], priorities: { a: 9 } }
-      return connected(raft({ ...own, ...roles, ...steadyTime, machine, log: false }))
+      return connected(raft({ ...own, ...roles, machine, log: false }))
     })
   const old = start(counter)
   await old[0]!.apply(1)
@@ -40,7 +39,7 @@ it('rxraft upgrade without --to fails at a server with the old code', async () =
   const storages = members.map(() => memory())
   const start = (i: number, machine: typeof counter) => {
     const own = { id: members[i]!, storage: storages[i]!, transport: net.join(members[i]!) }
-    return connected(raft({ ...own, members, ...steadyTime, machine, log: false }))
+    return connected(raft({ ...own, members, machine, log: false }))
   }
   const [a, b] = [start(0, counter), start(1, counter)]
   await a.apply(1)
@@ -56,7 +55,7 @@ it('rxraft upgrade --to says UpgradeBlocked at a voter and a witness with the ol
   const start = (i: number, machine: typeof counter) => {
     const own = { id: members[i]!, storage: storages[i]!, transport: net.join(members[i]!) }
     const roles = { members, witnesses: ['c'], priorities: { a: 9 } }
-    return connected(raft({ ...own, ...roles, ...steadyTime, machine, log: false }))
+    return connected(raft({ ...own, ...roles, machine, log: false }))
   }
   const [a, b, c] = [start(0, counter), start(1, counter), start(2, counter)]
   await firstValueFrom(c.leader$.pipe(filter((leader) => leader?.id === 'a')))

@@ -14,7 +14,6 @@ import { seeded } from 'rxraft/testing'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { queueOf } from '../../../extensions/coordination/machine/transaction.ts'
 import { temporaryPath } from '../../adapters/machine/support.ts'
-import { PATIENT } from '../../support/patient.ts'
 
 const CALLS = {
   setSchedule,
@@ -51,7 +50,6 @@ function start(app: unknown) {
     machine,
     strict: true,
     log: false,
-    ...PATIENT,
   })
   node.connect()
   onTestFinished(() => node.stop())

@@ -7,7 +7,6 @@ import { network } from 'rxraft/transport/memory'
 import { expect, it, onTestFinished } from 'vitest'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { temporaryPath } from '../../adapters/machine/support.ts'
-import { steadyTime } from '../../support/steadyScheduler.ts'
 import { handleOf } from '../thread/inProcess.ts'
 import { record } from './world.ts'
 
@@ -48,7 +47,6 @@ async function start(
       transport,
       storage: memory(),
       log: false,
-      ...steadyTime,
     })
   })
   for (const node of nodes) {

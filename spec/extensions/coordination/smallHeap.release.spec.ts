@@ -19,4 +19,4 @@ it('a small heap accepts only the schedules that it can fire and restart with, a
     thousands.push(Math.floor(Number(child.lines()[0]) / 1000))
   }
   expect(thousands).toEqual([5, 5, 11])
-}, 300_000)
+})

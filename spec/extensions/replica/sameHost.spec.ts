@@ -20,7 +20,7 @@ import { typed } from '../../docs/remedies/stores.ts'
 import { fileIn, flip } from './damaged.ts'
 import { counter, kept, newDirectory, places, secret, withVoters } from './support.ts'
 
-const QUIET = { log: false, proposeTimeout: 45_000, file: { segmentSize: 1 << 16 } } as const
+const QUIET = { log: false, file: { segmentSize: 1 << 16 } } as const
 
 const start = (directory: string, more = {}) =>
   kept(replica({ ...QUIET, machine: counter, directory, sameHost: true, ...more }))
@@ -165,7 +165,7 @@ it('SQLite has a database in each place', async () => {
   await first.leave()
   await second.apply(7)
   const rows = () => other!.read((db) => db.all('select n from sum'))
-  await expect.poll(rows, { timeout: 45_000 }).toEqual([{ n: 7 }])
+  await expect.poll(rows).toEqual([{ n: 7 }])
   expect(existsSync(join(directory, 'replica-2/sum.db'))).toBe(true)
 })
 

@@ -26,7 +26,6 @@ export async function places(count: number) {
     discover,
     secret,
     log: false as const,
-    proposeTimeout: 45_000,
     file: { segmentSize: 1 << 16 },
   }
   return discover.map((listen) => ({ ...same, listen, directory: newDirectory() }))

@@ -9,7 +9,6 @@ import { level } from 'rxraft/storage/level'
 import { lmdb } from 'rxraft/storage/lmdb'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { counter, kept, newDirectory, places, withVoters } from './support.ts'
-import { PATIENT } from '../../support/patient.ts'
 
 const initial = process.cwd()
 
@@ -22,7 +21,7 @@ function moveOn(): string {
 }
 
 function start(storage: Storage) {
-  const node = raft({ id: 'a', machine: counter, storage, log: false, ...PATIENT })
+  const node = raft({ id: 'a', machine: counter, storage, log: false })
   node.connect()
   onTestFinished(() => node.stop())
   return node
@@ -56,7 +55,7 @@ it('LevelDB with an absolute path stays where it is', async () => {
     initial: 0,
     apply: (size: number, text: string) => [size + text.length, size] as const,
   }
-  const node = raft({ id: 'a', machine, storage: level(database), log: false, ...PATIENT })
+  const node = raft({ id: 'a', machine, storage: level(database), log: false })
   node.connect()
   onTestFinished(() => node.stop())
   await node.ready()

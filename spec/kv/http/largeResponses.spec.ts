@@ -1,23 +1,14 @@
 import { once } from 'node:events'
 import { get, request, type IncomingMessage, type ServerResponse } from 'node:http'
-import { asyncScheduler, firstValueFrom, take, toArray } from 'rxjs'
+import { firstValueFrom, take, toArray } from 'rxjs'
 import { serveWebSockets } from 'rxraft/client/websocket'
-import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
+import { afterEach, expect, it, onTestFinished } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
 import { clientService } from '../../../kv/clients/clientService.ts'
 import { connect } from '../../../kv/connect.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { alone, leading, start, stopAll, type Running } from '../support.ts'
-import { steadyScheduler } from '../../support/steadyScheduler.ts'
 
-// The server drops a client that stalls for 5 s, which must not count the pauses of this process.
-beforeEach(() => {
-  const ahead = Date.now() - steadyScheduler.now()
-  const now = vi
-    .spyOn(asyncScheduler, 'now')
-    .mockImplementation(() => steadyScheduler.now() + ahead)
-  return () => now.mockRestore()
-})
 afterEach(stopAll)
 
 const MIB = 2 ** 20

@@ -1,13 +1,11 @@
 import { createServer, type RequestListener, type Server } from 'node:http'
-import { afterEach, describe, expect, it, beforeEach, vi } from 'vitest'
+import { afterEach, describe, expect, it, vi } from 'vitest'
 import { requestWithRetry } from '../../../extensions/admin/httpClient/requestWithRetry.ts'
 import { containing, listen } from '../support.ts'
-import { steadyScheduler } from '../../support/steadyScheduler.ts'
 import { freePort } from '../../../tools/rig/ports.ts'
 
 const servers: Server[] = []
 
-beforeEach(() => void vi.spyOn(performance, 'now').mockImplementation(() => steadyScheduler.now()))
 afterEach(() => {
   vi.restoreAllMocks()
   for (const server of servers.splice(0)) {

@@ -13,7 +13,6 @@ import { commitsFrom, propose } from '../../../operators/index.ts'
 import { releasedCommands } from './released.ts'
 import { anything } from './values.ts'
 import { removeDirectory } from '../../support/removeDirectory.ts'
-import { PATIENT } from '../../support/patient.ts'
 
 /** Keeps what it is given, and gives it back. */
 const keeper: Machine<readonly unknown[], unknown, unknown, 'all', readonly unknown[]> = {
@@ -40,7 +39,6 @@ const node = (id: string, directory: string, net: ReturnType<typeof network>) =>
     heartbeat: 50,
     // Only one server campaigns in time, so a slow disk causes no split votes.
     electionTimeout: id === 'a' ? [1_000, 2_000] : [20_000, 40_000],
-    ...PATIENT,
     forward: true,
   })
 
@@ -124,7 +122,6 @@ async function served(node: Started['nodes'][number]) {
     cluster: 'values',
     servers: [address],
     machine: keeper,
-    timeout: 45_000,
   })
   onTestFinished(() => client.close())
   return client

@@ -55,8 +55,6 @@ function start(machine: TillMachine, storage: Storage = memory(), more: object =
     machine: machine as ReturnType<typeof reducer>,
     storage,
     log: false,
-    proposeTimeout: 60_000,
-    queryTimeout: 60_000,
     ...more,
   })
   node.connect()
@@ -99,7 +97,7 @@ describe.each([
     )
     expect(await Promise.all([...nodes, added].map(sumOf))).toEqual([600, 600, 600, 600])
     expect((await firstValueFrom(added.status$)).machineVersion).toBe(machine().version)
-    expect(await firstValueFrom(nodes[0]!.verify({ timeout: 60_000 }))).toMatchObject({
+    expect(await firstValueFrom(nodes[0]!.verify())).toMatchObject({
       isEqual: true,
       missing: [],
     })

@@ -18,7 +18,7 @@ const database = (path: string) => sqlite(path, { apply: (_db, _: null, { now })
 function start(machine: object, storage: Storage, now: number) {
   const node = raft({
     ...{ id: 'a', machine: machine as ReturnType<typeof reducer>, storage, now: () => now },
-    ...{ proposeTimeout: 60_000, queryTimeout: 60_000, log: false as const },
+    log: false as const,
   })
   node.connect()
   onTestFinished(() => node.stop())
@@ -47,7 +47,7 @@ describe.each([
     const idle = start(machineAt(path), storage, TIME - 30_000)
     await idle.ready()
     const backup = await buffer(idle.backup())
-    await idle.stop({ snapshot: true, timeout: 60_000 })
+    await idle.stop({ snapshot: true })
     expect(await start(machineAt(path), storage, TIME - 30_000).apply(null)).toBe(TIME)
     const second = start(machineAt(temporaryPath()), await restored(backup), TIME - 30_000)
     expect(await second.apply(null)).toBe(TIME)

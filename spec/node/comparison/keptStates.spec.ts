@@ -9,7 +9,6 @@ import { memory } from 'rxraft/storage/memory'
 import { network } from 'rxraft/transport/memory'
 import { expect, it, onTestFinished } from 'vitest'
 import { removeDirectory } from '../../support/removeDirectory.ts'
-import { PATIENT } from '../../support/patient.ts'
 
 type Sum = Machine<number, number, unknown, null, number>
 type Code = (path: string, limit: number) => Sum
@@ -48,7 +47,6 @@ async function diverged(code: Code) {
       transport: net.join(id),
       log: false,
       electionTimeout: [1_000, 2_000],
-      ...PATIENT,
     })
     nodes.push(node)
     node.connect()

@@ -14,7 +14,6 @@ import { freePort } from '../../../tools/rig/ports.ts'
 import { released } from '../../../tools/rig/released.ts'
 import { pretendHeap } from '../../support/pretendedHeap.ts'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
-import { PATIENT } from '../../support/patient.ts'
 
 type Node = RaftNode<unknown, unknown, unknown, unknown>
 
@@ -162,7 +161,6 @@ describe('a server whose heap fills', () => {
       machine,
       heartbeat: 5,
       electionTimeout: [10, 20],
-      ...PATIENT,
       log: false,
     })
     node.select((state) => state.counter!).subscribe((count) => (heap.puts = count))
@@ -217,7 +215,7 @@ describe('a server whose heap fills', () => {
     }
     const [own, ofOld] = await Promise.all(
       [connect, old.connect].map(async (connectTo) => {
-        const client = connectTo({ servers: [listen], cluster: 'shop', timeout: 45_000 })
+        const client = connectTo({ servers: [listen], cluster: 'shop' })
         onTestFinished(() => client.close())
         const [put, remove] = await Promise.allSettled([client.apply(PUT), client.apply(REMOVE)])
         expect(remove.status).toBe('fulfilled')

@@ -152,9 +152,6 @@ interface Cluster {
   readonly start: (...ns: number[]) => Promise<unknown>
 }
 
-/** These are about a busy host, and not about the restart. */
-const STALLS = ['event-loop-stalled', 'storage-stalled', 'machine-stalled']
-
 const ALL = [0, 1, 2]
 
 const RESTARTS: Record<string, readonly [number, (cluster: Cluster) => Promise<unknown>]> = {
@@ -193,9 +190,7 @@ describe.each(Object.entries(SETUPS))('%s', (_, setup) => {
     await start(...ALL.slice(0, count))
     notices.length = 0
     await restart({ stop, start })
-    const warnings = notices.filter(
-      (notice) => ['warn', 'error'].includes(levelOf(notice)) && !STALLS.includes(notice.code),
-    )
+    const warnings = notices.filter((notice) => ['warn', 'error'].includes(levelOf(notice)))
     const texts = warnings.map(({ code, message }) => `${code}: ${message}`)
     expect(texts, texts.join('\n')).toEqual([])
     if (count > 1) expect(notices.map(({ code }) => code)).toContain('peer-connected')

@@ -6,7 +6,7 @@ import { plantedBugs } from '../../../tools/explore/plantedBugs.ts'
 import { schedule } from '../../../tools/explore/schedule.ts'
 
 describe('the explorer finds', () => {
-  it.each(plantedBugs)('$name', { timeout: 120_000 }, async ({ bounds, via, watch, ...bug }) => {
+  it.each(plantedBugs)('$name', async ({ bounds, via, watch, ...bug }) => {
     const limits = { watch, ...(via !== undefined && { via }) }
     const { violation, depth } = explore(await plantBug(bug), bounds, limits)
     expect(violation?.findings.map(({ invariant }) => watch.includes(invariant))).toContain(true)

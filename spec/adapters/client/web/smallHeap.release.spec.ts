@@ -38,7 +38,6 @@ const BEHAVIOURS: [string, pages: number, each: number, Ask, Partial<ConnectOpti
 
 it.for(BEHAVIOURS)(
   'a server with a heap of 64 MiB holds what it counts, and outlives %s',
-  { timeout: 240_000 },
   async ([name, pages, each, ask, options]) => {
     const { servers, openPage, closePages } = await startServers(1, 64)
     const server = servers[0]!
@@ -62,7 +61,7 @@ it.for(BEHAVIOURS)(
   },
 )
 
-it('an idle page takes under 33 kB, also after large frames', { timeout: 240_000 }, async () => {
+it('an idle page takes under 33 kB, also after large frames', async () => {
   const { servers, openPage } = await startServers(1, 512)
   const weighAfter = async (first: number) => {
     for (let id = first; id < first + 300; id++) {

@@ -7,10 +7,10 @@ import { expect } from 'vitest'
 import { loadDriver } from '../../../../adapters/machine/sqlite/drivers.ts'
 import { Waits } from '../../../../adapters/machine/sqlite/files/waits.ts'
 import { drivers, temporaryPath } from '../../../adapters/machine/support.ts'
-import { steadyScheduler } from '../../../support/steadyScheduler.ts'
 import { copy, gotError, outcomeOf, type Remedy } from '../remedy.ts'
 import { running, Servers, type Options } from '../servers.ts'
 import { backupOf } from './disks.ts'
+import { monotonicScheduler } from '../../../../lib/support/monotonic.ts'
 
 type Machine = DurableMachine<number | string, unknown, unknown, unknown>
 
@@ -69,9 +69,9 @@ const SPEED = 50
 /** A clock that runs fast, for a single server that waits long. */
 const hurried: Options = {
   scheduler: {
-    now: () => SPEED * steadyScheduler.now(),
+    now: () => SPEED * monotonicScheduler.now(),
     schedule: <T>(work: (this: SchedulerAction<T>, state: T) => void, delay = 0, state?: T) =>
-      steadyScheduler.schedule(work, delay / SPEED, state as T),
+      monotonicScheduler.schedule(work, delay / SPEED, state as T),
   },
   proposeTimeout: SPEED * 45_000,
   queryTimeout: SPEED * 45_000,

@@ -23,7 +23,7 @@ const sumIn = (directory: string) => ({
 /** The script of the manual, which opens a directory as a cluster of one. */
 async function readAlone(directory: string, cluster: string): Promise<unknown> {
   const node = await kept(replica({ ...sumIn(directory), cluster, log: false }))
-  const sum = await node.read({ type: 'sum' }, { timeout: 45_000 })
+  const sum = await node.read({ type: 'sum' })
   await node.leave()
   return sum
 }
@@ -93,7 +93,7 @@ export const replicaRecovery: Remedy[] = [
       const renewed = [survivor, newDirectory(), newDirectory()]
       const [, joined] = await start(renewed, { cluster: 'shop-2', bootstrap: false })
       await withVoters(joined!, 3)
-      expect(await joined!.read({ type: 'sum' }, { timeout: 45_000 })).toEqual({ n: 1 })
+      expect(await joined!.read({ type: 'sum' })).toEqual({ n: 1 })
     },
   },
   {

@@ -91,7 +91,7 @@ export class Journey {
   path = (id: string, name: string): string => join(this.root, id, name)
 
   async start(id: string, { library = today, version = 2, cluster = 'first' } = {}): Promise<Node> {
-    await this.#nodes.get(id)?.stop({ timeout: 60_000 })
+    await this.#nodes.get(id)?.stop()
     mkdirSync(join(this.root, id), { recursive: true })
     const machine =
       this.kind === 'reducer' ? reducer(version) : database(library, this.path(id, 'db'), version)
@@ -106,8 +106,6 @@ export class Journey {
       snapshotTailBytes: 0,
       // Then a busy machine changes the leader less often.
       checkQuorum: false,
-      proposeTimeout: 100_000,
-      queryTimeout: 100_000,
       log: false,
     }) as unknown as Node
     this.#nodes.set(id, node)
@@ -182,26 +180,26 @@ export class Journey {
 export const WAYS = {
   replay: async (journey) => (await journey.gather(), journey.start('a')),
   'own snapshot': async (journey) => {
-    await (await journey.gather()).stop({ snapshot: true, timeout: 60_000 })
+    await (await journey.gather()).stop({ snapshot: true })
     return journey.start('a')
   },
   'installed snapshot': async (journey) => (await journey.gather(), journey.addB()),
   repair: async (journey) => {
     await journey.gather()
     const b = await journey.addB()
-    await lastValueFrom(b.repair({ from: 'a', timeout: 100_000 }))
+    await lastValueFrom(b.repair({ from: 'a' }))
     return b
   },
   'fetched database': async (journey) => {
     await journey.gather()
-    await (await journey.addB()).stop({ snapshot: true, timeout: 60_000 })
+    await (await journey.addB()).stop({ snapshot: true })
     for (const name of ['db', 'db-wal', 'db-shm']) rmSync(journey.path('b', name), { force: true })
     return journey.start('b')
   },
   'backup and restore': async (journey) =>
     journey.restore({ backup: await buffer((await journey.gather()).backup()) }),
   import: async (journey) => {
-    await (await journey.gather()).stop({ timeout: 60_000 })
+    await (await journey.gather()).stop()
     return journey.restore(
       journey.kind === 'reducer'
         ? { pieces: [5], position: { index: 100, term: 9 }, machineVersion: 2 }
@@ -209,12 +207,12 @@ export const WAYS = {
     )
   },
   recovery: async (journey) => {
-    await (await journey.gather()).stop({ snapshot: true, timeout: 60_000 })
+    await (await journey.gather()).stop({ snapshot: true })
     await recoverCluster(journey.path('a', 'log'), { id: 'a', cluster: 'second' })
     return journey.start('a', { cluster: 'second' })
   },
   'directory of 101af34': async (journey, old) => {
-    await (await journey.gather(old)).stop({ snapshot: true, timeout: 60_000 })
+    await (await journey.gather(old)).stop({ snapshot: true })
     return journey.start('a')
   },
   'backup of 101af34': async (journey, old) =>

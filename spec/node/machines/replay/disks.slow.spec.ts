@@ -15,7 +15,7 @@ import { released } from '../../../../tools/rig/released.ts'
 import { newDirectory } from '../../../extensions/replica/support.ts'
 import { ALL, booking, changed, first, renamed, type Shop } from './releases.ts'
 
-const OPTIONS = { id: 'a', log: false, proposeTimeout: 45_000, queryTimeout: 45_000 } as const
+const OPTIONS = { id: 'a', log: false } as const
 const SOLD = { '1A': 'ada' }
 const small = { segmentSize: 1 << 16 }
 

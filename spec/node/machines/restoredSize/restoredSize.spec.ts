@@ -46,17 +46,12 @@ async function expectCompact(
   }
 }
 
-describe(
-  'a restored state needs at most 1.25 times the running memory',
-  { timeout: 300_000 },
-  () => {
-    it('of a sample', () =>
-      expectCompact(['wide rows in a table', 'jobs with once'], 0.2, ['start']))
-    it.for(Object.keys(SHAPES))('of %s', RELEASE, (name) =>
-      expectCompact([name], 1, ['start', 'restore', 'install']),
-    )
-  },
-)
+describe('a restored state needs at most 1.25 times the running memory', () => {
+  it('of a sample', () => expectCompact(['wide rows in a table', 'jobs with once'], 0.2, ['start']))
+  it.for(Object.keys(SHAPES))('of %s', RELEASE, (name) =>
+    expectCompact([name], 1, ['start', 'restore', 'install']),
+  )
+})
 
 /** What a process without a state needs. */
 const IDLE_MB = 20
@@ -66,7 +61,7 @@ const ONLY_LIVE_DATA = ['--no-detect-ineffective-gcs-near-heap-limit', '--no-inc
 
 it.for(['wide rows in a table', 'nested rows in an array', 'jobs of addAll', 'schedules'])(
   'the peak of a restore is little more than its result: %s',
-  { ...RELEASE, timeout: 300_000 },
+  { ...RELEASE },
   async (name) => {
     const run = tasksOf([name], 8)
     const [running] = await run('fill')
