@@ -27,6 +27,7 @@ describe('the status of a server', () => {
       isCaughtUp: true,
       isReady: true,
       lastIndex: index,
+      level: aNumber,
       snapshotIndex: 0,
       snapshots: [],
       fingerprint: null,

@@ -22,7 +22,7 @@ export async function setup(): Promise<(() => Promise<void>) | undefined> {
     for (const name of Object.keys(process.env)) if (!(name in before)) delete process.env[name]
     Object.assign(process.env, before)
     await slowHost?.stop()
-    await patience.stop()
+    await patience.timekeeper.end()
     rmSync(directory, { recursive: true })
   }
 }

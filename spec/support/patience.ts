@@ -12,7 +12,9 @@ const LONGEST_TURN = 10
 const BLOCKED_RATE = 0.01
 
 const lostByHost = time.lost
-const hostNow = (): number => time.real() - lostByHost()
+
+/** The time in which the host has served this process. */
+export const hostNow = (): number => time.real() - lostByHost()
 
 let countsBlocks = false
 let turn = { begun: hostNow(), lostBefore: 0 }

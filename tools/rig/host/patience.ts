@@ -1,12 +1,13 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { SHOW_ERRORS, startNode } from '../child.ts'
+import { SHOW_ERRORS, startNode, type Child } from '../child.ts'
 import { script } from './script.ts'
 
 export interface Patience {
   /** A Node.js process with these variables is patient, and so are its threads and children. */
   readonly env: NodeJS.ProcessEnv
-  stop(): Promise<unknown>
+  /** The clock stands without this process. */
+  readonly timekeeper: Child
 }
 
 /** Starts the clock of `clock.ts`. Its files lie in `directory`, on the disk that the tests use. */
@@ -18,6 +19,6 @@ export async function startPatience(directory: string): Promise<Patience> {
   await timekeeper.line(0)
   return {
     env: { HOST_CLOCK: clock, NODE_OPTIONS: `${preload} ${process.env['NODE_OPTIONS'] ?? ''}` },
-    stop: () => timekeeper.end(),
+    timekeeper,
   }
 }
