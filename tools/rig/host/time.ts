@@ -80,7 +80,8 @@ function patient<T extends object>(original: T, own: Time): T {
     timer.refresh = () => {
       restart()
       if (timer._idleTimeout > 0) timer._idleTimeout = delay
-      return refresh.call(timer) as Timer
+      refresh.call(timer)
+      return timer
     }
     return timer
   }
