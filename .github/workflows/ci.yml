@@ -9,8 +9,9 @@ on:
 permissions:
   contents: read
 
+# A push cancels the run of its pull request, but never that of an earlier commit on main.
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event.pull_request.number || github.sha }}
   cancel-in-progress: true
 
 jobs:
@@ -35,64 +36,30 @@ jobs:
           node-version: ${{ matrix.node }}
           cache: npm
       - run: npm install
-      - if: matrix.os == 'ubuntu' && matrix.node == 22
-        run: npm run check
       - run: npm test
-      # The job `release` runs this on Node 20.
+      # The workflow `release` runs this on Node 20.
       - if: matrix.os == 'ubuntu' && matrix.node != 20
         run: npx vitest run spec/e2e/runtimes spec/release/runtimes spec/e2e/threads
 
-  slow:
-    name: slow tests, part ${{ matrix.shard }} of 3
+  # For a tag, the workflow `release` runs both stages.
+  stage1:
+    if: github.ref_type != 'tag'
     runs-on: ubuntu-latest
-    timeout-minutes: 30
-    strategy:
-      fail-fast: false
-      matrix:
-        shard: [1, 2, 3]
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0
-      - uses: actions/setup-node@v4
-        with:
-          node-version: 20
-          cache: npm
-      - run: npm install
-      - run: command -v nginx || (sudo apt-get update && sudo apt-get install --yes --no-install-recommends nginx)
-      - run: npm run test:slow -- --shard ${{ matrix.shard }}/3
-      - if: matrix.shard == 1
-        run: npm run sim -- --protocol --seeds 100 && npm run sim -- --seeds 10
+      - uses: ./.github/actions/setup
+      - run: bash .ci/run
 
-  drivers:
-    name: the three SQLite drivers
-    runs-on: ubuntu-latest
-    timeout-minutes: 15
-    steps:
-      - uses: actions/checkout@v4
-        with:
-          fetch-depth: 0
-      - uses: actions/setup-node@v4
-        with:
-          node-version: 24
-          cache: npm
-      - run: npm install
-      - run: npm run test:drivers
-
-  release:
-    name: every tier
+  stage2:
+    if: github.ref == 'refs/heads/main'
     runs-on: ubuntu-latest
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0
-      - uses: actions/setup-node@v4
-        with:
-          node-version: 20
-          cache: npm
-      # Node.js for Windows comes from conda-forge, and runs under wine. Metrics and alerts need promtool.
-      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends wine wine64 prometheus nginx
-      - uses: mamba-org/setup-micromamba@v2
-      - run: npm install
-      - run: npm run test:release
+      - uses: ./.github/actions/setup
+      - run: bash .ci/stage2

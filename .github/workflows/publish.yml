@@ -13,6 +13,10 @@ jobs:
   test:
     uses: ./.github/workflows/ci.yml
 
+  release:
+    uses: ./.github/workflows/release.yml
+
+  # This job waits for no other, so that a wrong tag fails at once.
   pack:
     runs-on: ubuntu-latest
     timeout-minutes: 15
@@ -23,7 +27,6 @@ jobs:
           node-version: 24
       - run: node tools/release/stamp.js
       - run: npm ci
-      - run: npm run check:package
       - run: npm pack
       - uses: actions/upload-artifact@v4
         with:
@@ -33,7 +36,7 @@ jobs:
 
   # Only this job may publish, and it runs no code of the project or its dependencies.
   publish:
-    needs: [test, pack]
+    needs: [test, release, pack]
     runs-on: ubuntu-latest
     timeout-minutes: 10
     permissions:
