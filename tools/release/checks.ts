@@ -1,41 +1,52 @@
-/** Something that must pass before a release: a command, or spec files, which resume one by one. */
-export type Check =
-  | { readonly name: string; readonly command: string }
-  | { readonly name: string; readonly specs: readonly string[] }
+import type { Check, Command } from './check.ts'
+import { isSpec } from './reach.ts'
 
-export const FOLDER = 'data/release'
-
-/** A spec of the release tier belongs to the first group that matches. */
+/** A spec belongs to the first group that matches. The others have their variants run. */
 const GROUPS = Object.entries({
   'stream-sweep': /^spec\/sweep\/.*\.release\.spec\.ts$/,
   'deploy-sweep': /^spec\/deploys\/.*\.release\.spec\.ts$/,
   'own-specs': /^spec\/release\/ownSpecs\.alone\.spec\.ts$/,
   alone: /^spec\/release\/.*\.alone\.spec\.ts$/,
-  installs: /^spec\/release\/.*\.spec\.ts$/,
+  installs: /^spec\/release\//,
   processes: /\.release\.spec\.ts$/,
 })
 
+const MUTANT_SHARDS = 8
+
 const groupOf = (file: string) => GROUPS.find(([, pattern]) => pattern.test(file))?.[0]
 
-/** Covers `.ci/run` and `npm run test:release`, and runs what they share only once. */
-export function checksOf(commit: string, files: readonly string[]): Check[] {
-  // Each commit gets new seeds, and a repeated run gets the same ones.
-  const from = parseInt(commit.slice(0, 7), 16)
+const tool = (name: string, command: string): Command => ({
+  name,
+  command,
+  inputs: (it) => it.productAndTools(),
+})
+
+/** The one definition of a release, for `check:release` and for the workflows. */
+export function checksOf(paths: readonly string[], seed: number): Check[] {
+  const specsOf = (group?: string) => paths.filter((it) => isSpec(it) && groupOf(it) === group)
   return [
-    { name: 'ci', command: 'bash .ci/run' },
-    { name: 'package', command: 'npm run check:package' },
+    { name: 'workflows', command: 'actionlint', inputs: (it) => it.outsideOfSpecs() },
+    { name: 'package', command: 'npm run check:package', inputs: (it) => it.outsideOfSpecs() },
     {
-      name: 'variants',
-      command: 'npx vitest run --project slow --project apart --tagsFilter=release',
+      name: 'sizes',
+      command: 'npx tsx tools/bench/sizes.ts',
+      inputs: (it) => it.reachedFrom('tools/bench/sizes.ts'),
+      isReport: true,
     },
-    ...GROUPS.map(([name]) => ({ name, specs: files.filter((file) => groupOf(file) === name) })),
-    { name: 'seeds', command: `npm run sim -- --seeds 1000 --from ${from}` },
-    { name: 'protocol-seeds', command: `npm run sim -- --protocol --seeds 100 --from ${from}` },
-    ...[1, 2, 3, 4, 5, 6, 7, 8].map((shard) => ({
-      name: `mutants-${shard}`,
-      command: `npm run mutants -- --shard ${shard}/8`,
+    { name: 'ci', command: 'bash .ci/run', inputs: (it) => it.everything() },
+    { name: 'stage2', command: `SEED=${seed} bash .ci/stage2`, inputs: (it) => it.everything() },
+    { name: 'variants', specs: specsOf(undefined), tag: 'release' },
+    ...GROUPS.map(([name]) => ({ name, specs: specsOf(name) })),
+    tool('seeds', `npm run sim -- --seeds 1000 --from ${seed}`),
+    tool('protocol-seeds', `npm run sim -- --protocol --seeds 1000 --from ${seed}`),
+    tool('application-seeds', `npm run sim -- --application --seeds 1000 --from ${seed}`),
+    tool('replica-seeds', `npm run sim:replicas -- --seeds 200 --from ${seed}`),
+    ...Array.from({ length: MUTANT_SHARDS }, (_, i): Command => ({
+      name: `mutants-${i + 1}`,
+      command: `npm run mutants -- --shard ${i + 1}/${MUTANT_SHARDS}`,
+      inputs: (it) => it.reachedFrom('tools/mutants/index.ts'),
     })),
-    { name: 'deploys', command: 'npm run deploys' },
-    { name: 'disk-sweep', command: `npm run disks -- --results ${FOLDER}/disks-${commit}.jsonl` },
+    tool('deploys', 'npm run deploys'),
+    tool('disks', 'npm run disks -- --results "$PROGRESS"'),
   ]
 }

@@ -1,11 +1,30 @@
-/** `npm run check:release -- [CHECK...] [--since COMMIT] [--list]`: see "Release" in CONTRIBUTING.md. */
-import { execFileSync } from 'node:child_process'
 import { parseArgs } from 'node:util'
-import { checksOf, type Check } from './checks.ts'
-import { logOf, remaining, resume, statusOf, type Release } from './run.ts'
+import type { Check } from './check.ts'
+import { checksOf } from './checks.ts'
+import { Inputs } from './inputs.ts'
+import { seedOf } from './keys.ts'
+import { Release } from './release.ts'
+import { tableOf } from './table.ts'
+import { git, Tree } from './tree.ts'
 
-const git = (...args: string[]): string[] =>
-  execFileSync('git', args, { encoding: 'utf8', stdio: 'pipe' }).split('\n').slice(0, -1)
+const USAGE = `Runs the checks of a release on a clone of one commit, except those that have passed with the same inputs.
+
+  npm run check:release -- [CHECK...] [options]
+
+  --commit REV   the candidate (HEAD)
+  --list         print the table, and run nothing
+  --names        print the names of the checks as JSON
+  --seed N       search from this seed, instead of the one that the product's hash gives
+
+Exit code: 0 if every row has passed, 1 if not, 2 if nothing could run.`
+
+const OPTIONS = {
+  commit: { type: 'string', default: 'HEAD' },
+  list: { type: 'boolean' },
+  names: { type: 'boolean' },
+  seed: { type: 'string' },
+  help: { type: 'boolean', short: 'h' },
+} as const
 
 try {
   process.exitCode = (await checkRelease()) ? 0 : 1
@@ -15,40 +34,61 @@ try {
 }
 
 async function checkRelease(): Promise<boolean> {
-  const { values, positionals } = parseArgs({
-    allowPositionals: true,
-    options: { since: { type: 'string', default: 'HEAD' }, list: { type: 'boolean' } },
-  })
-  const commit = git('rev-parse', 'HEAD')[0]!
-  const accepted = git('rev-list', 'HEAD', '--not', `${values.since}^@`, '--')
-  const release: Release = { cwd: process.cwd(), commits: [commit, ...accepted] }
-  const all = checksOf(commit, git('ls-files', 'spec'))
-  const checks = positionals.length === 0 ? all : positionals.map((name) => named(name, all))
-  const isDone = (check: Check) => remaining(check, release).length === 0
-  for (const check of checks) {
-    if (values.list !== true && !isDone(check)) {
-      requireUnchanged(commit)
-      console.log(`${check.name}: running, with its output in ${logOf(check)}`)
-      await resume(check, release)
-    }
-    console.log(statusOf(check, release))
+  const { values, positionals } = parseArgs({ allowPositionals: true, options: OPTIONS })
+  if (values.help) {
+    console.log(USAGE)
+    return true
   }
-  return checks.every(isDone)
+  const tree = new Tree(git('.', 'rev-parse', '--show-toplevel').trim(), values.commit)
+  requireSameRules(tree)
+  const inputs = new Inputs(tree)
+  const seed = values.seed === undefined ? seedOf(inputs) : parseSeed(values.seed)
+  const all = checksOf(tree.paths, seed)
+  const checks = chosen(all, positionals)
+  if (values.names) {
+    console.log(JSON.stringify(checks.map(({ name }) => name)))
+    return true
+  }
+
+  const commit = tree.commit.slice(0, 8)
+  if (git(tree.root, 'status', '--porcelain') !== '')
+    console.error(`The working tree has uncommitted changes: only commit ${commit} is checked.`)
+  const release = new Release(tree, inputs, checks)
+  if (!values.list) await release.resume(interruption())
+
+  const passed = checks.filter((check) => release.hasPassed(check)).length
+  const isRelease = passed === all.length && values.seed === undefined
+  console.log(tableOf(release, `Commit ${commit}, Node.js ${process.versions.node}, seed ${seed}`))
+  console.log(
+    `\n${passed} of ${checks.length} passed.${isRelease ? ` You can release ${commit}.` : ''}`,
+  )
+  return passed === checks.length
 }
 
-function named(name: string, checks: readonly Check[]): Check {
-  const check = checks.find((it) => it.name === name)
-  if (check !== undefined) return check
-  throw new Error(
-    `there is no check "${name}": choose from ${checks.map((it) => it.name).join(', ')}`,
-  )
+/** This process takes the list of checks from the working tree, where an edit could waive one. */
+function requireSameRules({ root, commit }: Tree): void {
+  const [changed] = git(root, 'diff', '--name-only', commit, '--', 'tools/release').split('\n')
+  if (changed)
+    throw new Error(
+      `${changed} differs from ${commit.slice(0, 8)}: commit it, or check out that commit`,
+    )
 }
 
-function requireUnchanged(commit: string): void {
-  const added = git('ls-files', '--others', '--exclude-standard')
-  const [changed] = [...git('diff', '--name-only', commit), ...added]
-  if (changed === undefined) return
-  throw new Error(
-    `${changed} differs from commit ${commit.slice(0, 8)}, for which the outcomes are recorded: commit your changes, and run this again`,
-  )
+function chosen(all: readonly Check[], names: readonly string[]): readonly Check[] {
+  const known = all.map(({ name }) => name)
+  const unknown = names.find((name) => !known.includes(name))
+  if (unknown !== undefined)
+    throw new Error(`there is no check "${unknown}": choose from ${known.join(', ')}`)
+  return all.filter(({ name }) => names.length === 0 || names.includes(name))
+}
+
+function parseSeed(text: string): number {
+  if (/^[1-9]\d{0,8}$/.test(text)) return Number(text)
+  throw new Error(`--seed is "${text}": expected a whole number from 1 to 999999999`)
+}
+
+function interruption(): AbortSignal {
+  const controller = new AbortController()
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => controller.abort())
+  return controller.signal
 }
