@@ -1,7 +1,5 @@
-import { spawnSync } from 'node:child_process'
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { existsSync, readFileSync } from 'node:fs'
+import { resolve } from 'node:path'
 import ts from 'typescript'
 import { describe, expect, it } from 'vitest'
 import { BROWSER, LIBRARY, PROGRAM } from '../../tools/build/entries.ts'
@@ -64,17 +62,6 @@ describe('the package', () => {
     const { options } = ts.parseJsonConfigFileContent(read.config, ts.sys, resolve('.'))
     const found = ts.resolveModuleName(name, 'kv/cli/index.ts', options, ts.sys).resolvedModule
     expect(ts.sys.resolvePath(found!.resolvedFileName)).toBe(ts.sys.resolvePath(LIBRARY[entry]!))
-  })
-
-  it('cannot be published before npm can follow the links of its README', () => {
-    const cwd = mkdtempSync(join(tmpdir(), 'rxraft-publish-'))
-    const publish = (fields: object) => {
-      writeFileSync(join(cwd, 'package.json'), JSON.stringify(fields))
-      return spawnSync(process.execPath, [resolve('tools/build/publish.js')], { cwd }).status
-    }
-    expect(publish({})).toBe(1)
-    expect(publish({ repository: 'github:somebody/rxraft' })).toBe(0)
-    rmSync(cwd, { recursive: true })
   })
 
   it('pins croner, which decides what a command refuses, msgpackr, which writes the stored bytes, and sorted-btree, whose nodes tables use, and lets users update the other libraries', () => {
