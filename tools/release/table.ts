@@ -41,7 +41,7 @@ function countsOf(check: Check, release: Release): string {
 function reportOf(check: Check, release: Release): string {
   const log = release.logOf(check)
   const isShown = 'command' in check && check.isReport === true && release.hasPassed(check)
-  return isShown && existsSync(log) ? readFileSync(log, 'utf8').trim() : ''
+  return isShown && existsSync(log) ? readFileSync(log, 'utf8').trimEnd() : ''
 }
 
 function problemsOf(check: Check, release: Release): string {

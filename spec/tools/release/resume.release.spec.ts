@@ -78,7 +78,7 @@ const WAIT = 'until test -e ~/allowed; do sleep 0.05; done'
 
 it('after a spec is mended, only that spec runs again', async () => {
   const { repository, check } = project(
-    [command('size', 'printf "size " >> ~/runs; echo 7 kB', 'isReport: true'), specs('x')],
+    [command('size', 'printf "size " >> ~/runs; echo " 7 kB"', 'isReport: true'), specs('x')],
     { 'spec/x/a.spec.ts': spec('a'), 'spec/x/b.spec.ts': spec('b', 'expect(1).toBe(2)') },
   )
   const failed = await check()
@@ -90,7 +90,7 @@ it('after a spec is mended, only that spec runs again', async () => {
   repository.commit({ 'spec/x/b.spec.ts': spec('b') })
   const mended = await check()
   expect(mended).toMatchObject({ code: 0, ran: 'b' })
-  expect(mended.table).toMatch(/^7 kB\n\nCommit (\w{8}),.*2 of 2 passed. You can release \1/s)
+  expect(mended.table).toMatch(/^ 7 kB\n\nCommit (\w{8}),.*2 of 2 passed. You can release \1/s)
   expect(await check()).toEqual({ ...mended, ran: '', notes: '' })
   expect(await check('--list', '--commit', 'HEAD~1')).toMatchObject({ code: 1, ran: '' })
   expect((await check('size')).table).not.toContain('You can release')
