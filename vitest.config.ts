@@ -71,7 +71,7 @@ const project = (test: TestUserConfig) => ({
     setupFiles: ['spec/support/setup.ts'],
     // These limits only end what hangs, so they leave room for a busy machine and a slow disk.
     testTimeout: 300_000,
-    hookTimeout: 120_000,
+    hookTimeout: 300_000,
     expect: { poll: { timeout: 45_000, interval: 5 } },
     // Many specs wait for disks, sockets and elections.
     maxWorkers: workers(1),

@@ -3,11 +3,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { firstValueFrom, lastValueFrom, retry, type Subscription } from 'rxjs'
 import { filter } from 'rxjs'
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { file, inspect, recoverCluster } from '../../adapters/storage/file.ts'
 import { network } from '../../adapters/transport/memory.ts'
 import { DiskLost } from '../../lib/protocol/errors.ts'
 import { raft } from '../../node/raft.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 import { removeDirectory } from '../support/removeDirectory.ts'
 import { released } from '../adapters/storage/directories.ts'
 
@@ -151,7 +152,7 @@ describe('a server with real files', () => {
     // The follower saves its entries a little later.
     const isOnDisk = async () =>
       ((await inspect(servers.directory('b'))).entries?.last ?? 0) >= commitIndex
-    await vi.waitUntil(isOnDisk, { timeout: 20_000 })
+    await eventually(isOnDisk)
     servers.stop('b')
     // The active server goes on while the passive one is away. These writes can be lost.
     for (const text of '678') await put(a, text)

@@ -114,7 +114,6 @@ test.skipIf(isSkipped)(
         return said?.keys && said
       },
       'the page',
-      { within: 40_000 },
     )
     const expected = Array.from({ length: written! }, (_, i) => `key-${i}`)
     expect(keys).toEqual([...expected, 'large'])

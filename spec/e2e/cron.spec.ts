@@ -48,9 +48,7 @@ it('a schedule misses and doubles no firing when the process that fires is kille
   }
   for (const port of ports.slice(0, 3)) {
     const ask = () => fetch(`http://127.0.0.1:${port}`).then((response) => response.text(), String)
-    await eventually(async () => (await ask()).includes('"report"'), 'the app', {
-      within: 60_000,
-    })
+    await eventually(async () => (await ask()).includes('"report"'), 'the app')
   }
   const first = times.length
   isKillDue = true

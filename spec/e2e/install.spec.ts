@@ -29,11 +29,11 @@ const ENTRY_POINTS = Object.keys(LIBRARY)
   .map((name) => `rxraft/${name}`.replace('/index', ''))
 const IMPORTS = ENTRY_POINTS.map((name, i) => `import * as entry${i} from '${name}'\n`).join('')
 
-describe('the packed package', { timeout: 240_000 }, () => {
+describe('the packed package', () => {
   const app = emptyApplication(join(folder, 'packed'))
   const compile = useCompiler()
 
-  beforeAll(() => installPackage(app), 300_000)
+  beforeAll(() => installPackage(app))
 
   it('the package has the licences of the code and fonts that it bundles', () => {
     const text = readFileSync(join(app, 'node_modules/rxraft/dist/LICENSES.txt'), 'utf8')
@@ -256,7 +256,7 @@ import { raft } from 'rxraft'
 import { sqlite } from 'rxraft/machine/sqlite'
 const required = createRequire(import.meta.url)('rxraft/machine/sqlite').sqlite
 for (const [create, module] of [[sqlite, 'sum.js'], [required, 'sum.cjs']]) {
-  const node = raft({ id: 'a', machine: create(new URL(module, import.meta.url)), log: false, proposeTimeout: 45_000 })
+  const node = raft({ id: 'a', machine: create(new URL(module, import.meta.url)), log: false })
   const running = node.connect()
   console.log(await node.apply(2))
   running.unsubscribe()

@@ -76,7 +76,7 @@ describe('level on LevelDB', () => {
       'node',
       `import { ClassicLevel } from 'classic-level'
        const database = new ClassicLevel(${JSON.stringify(directory())})`,
-      'for (;;) console.log(String(await node.apply(1, { timeout: 30_000 })))',
+      'for (;;) console.log(String(await node.apply(1)))',
     )
     let acknowledged = 0
     for (const commands of [30, 9, 45, 1]) {

@@ -34,10 +34,12 @@ async function run(options: Options): Promise<boolean> {
     .filter(({ caught }) => caught === undefined)
     .map(({ mutant }) => mutant.name)
   const caught = verdicts.length - missed.length
-  console.log(`${caught} of ${verdicts.length} caught; the engine without them passes those seeds`)
+  const { stage } = options
+  const how = stage ? ` up to stage ${stage}` : '; the engine without them passes those seeds'
+  console.log(`${caught} of ${verdicts.length} caught${how}`)
   const again = missed.map((name) => `--only ${name}`).join(' ')
-  if (missed.length > 0)
-    console.log(`To search longer: npm run mutants -- --seeds ${4 * options.seeds} ${again}`)
+  const longer = stage === 1 ? '--stage 2' : `--seeds ${4 * options.seeds}`
+  if (missed.length > 0) console.log(`To search longer: npm run mutants -- ${longer} ${again}`)
   if (options.json) console.log(JSON.stringify({ mutants: verdicts.length, caught, missed }))
   return missed.length === 0
 }

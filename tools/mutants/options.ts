@@ -2,6 +2,7 @@ import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { mutants } from './table.ts'
 import type { Mutant } from './mutant.ts'
+import type { Stage } from './stages.ts'
 
 export interface Options {
   readonly mutants: readonly Mutant[]
@@ -15,6 +16,8 @@ export interface Options {
   /** How many run at a time. */
   readonly workers: number
   readonly json: boolean
+  /** Looks with the tests of CI up to this stage, in place of the simulator. */
+  readonly stage?: Stage
 }
 
 const USAGE = `Plants defects in the engine, one at a time, and lets the simulator find them.
@@ -23,6 +26,7 @@ const USAGE = `Plants defects in the engine, one at a time, and lets the simulat
 
   --only NAME    this mutant alone; may be given more than once
   --shard I/N    every Nth mutant, beginning with the Ith (1/1)
+  --stage N      looks with the tests of .ci/run (1), or also those of .ci/stage2 (2)
   --list         say which there are
   --seeds N      how many seeds a mutant has to survive (500)
   --nodes N      servers in each run, where the mutant does not ask for its own number (5)
@@ -38,6 +42,7 @@ export function parse(args: readonly string[]): Options | string {
     options: {
       only: { type: 'string', multiple: true },
       shard: { type: 'string', default: '1/1' },
+      stage: { type: 'string' },
       list: { type: 'boolean' },
       seeds: { type: 'string', default: '500' },
       nodes: { type: 'string', default: '5' },
@@ -59,6 +64,7 @@ export function parse(args: readonly string[]): Options | string {
     limit: within('limit', values.limit, 1, 86_400),
     workers: within('workers', values.workers, 1, 1024),
     json: values.json,
+    ...(values.stage !== undefined && { stage: within('stage', values.stage, 1, 2) as Stage }),
   }
 }
 

@@ -5,6 +5,7 @@ import { huntInSpec } from './inSpecs.ts'
 import { rememberSeed, seedsFor } from './killingSeeds.ts'
 import type { Mutant } from './mutant.ts'
 import type { Options } from './options.ts'
+import { testsOf, type Stage } from './stages.ts'
 
 /** The result for one mutant. */
 export interface Verdict {
@@ -36,6 +37,8 @@ export async function trial(
   try {
     if (unknownName !== undefined)
       return verdict({ missed: `its replacement is stale: ${unknownName}` })
+    const { stage } = options
+    if (stage !== undefined) return verdict(await trialInStage(stage, mutant, options.limit))
     const { spec } = mutant.setting ?? {}
     if (spec !== undefined) return verdict(await trialInSpec(spec, mutant, options.limit))
     const hunt = huntFor(mutant, options, seedsFor(mutant.name, options.seeds))
@@ -53,13 +56,23 @@ export async function trial(
 }
 
 async function trialInSpec(spec: string, mutant: Mutant, limit: number): Promise<Partial<Verdict>> {
-  const caught = await huntInSpec(spec, mutant, limit)
+  const caught = await huntInSpec([spec], mutant, limit)
   if (caught === null) return { missed: `${spec} passed` }
-  if (!soundRuns.has(spec)) soundRuns.set(spec, huntInSpec(spec, undefined, limit))
+  if (!soundRuns.has(spec)) soundRuns.set(spec, huntInSpec([spec], undefined, limit))
   const sound = await soundRuns.get(spec)!
   return sound === null
     ? { caught }
     : { missed: `the engine without it fails too: ${sound.message}` }
+}
+
+/** The stage itself shows that its tests pass without the defect. */
+async function trialInStage(
+  stage: Stage,
+  mutant: Mutant,
+  limit: number,
+): Promise<Partial<Verdict>> {
+  const caught = await huntInSpec(testsOf(stage, mutant), mutant, limit)
+  return caught === null ? { missed: `the specs near it passed in stage ${stage}` } : { caught }
 }
 
 let soundBundle: Promise<string> | undefined

@@ -1,3 +1,4 @@
+// @module-tag search
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { frame } from '../../../adapters/net/frame.ts'

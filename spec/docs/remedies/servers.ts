@@ -5,6 +5,8 @@ import { memory } from 'rxraft/storage/memory'
 import { network } from 'rxraft/transport/memory'
 import { seeded } from 'rxraft/testing'
 import { expect, onTestFinished } from 'vitest'
+import { microtaskScheduler } from '../../../lib/support/microtasks.ts'
+import { monotonicScheduler } from '../../../lib/support/monotonic.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
 import { gotError, gotNotice, outcomeOf } from './remedy.ts'
@@ -33,6 +35,9 @@ export const buggy = {
 
 const STEP_MS = 5
 const LONGEST_WAIT_MS = 60_000
+
+/** Overrides the virtual time of `VirtualCluster`. */
+const REAL_TIME = { scheduler: monotonicScheduler, turnScheduler: microtaskScheduler }
 
 /** Servers that add numbers, with ids of one letter. In virtual time `a` leads at first. */
 export class Servers {
@@ -80,7 +85,7 @@ export class Servers {
       random: () => Math.min(0.3 * 'abcdefgh'.indexOf(id), 0.9) + this.#jitter() / 20,
       strict: false,
       shortcuts: true,
-      ...(this.isReal && { transport: this.#realNetwork.join(id) }),
+      ...(this.isReal && { ...REAL_TIME, transport: this.#realNetwork.join(id) }),
       ...this.optionsOf(id),
     }
   }

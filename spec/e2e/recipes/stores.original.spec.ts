@@ -1,3 +1,4 @@
+// @module-tag search
 // Gives the same calls to each store and to the library's own one in memory.
 import { promisify } from 'node:util'
 import { MemoryStore as MemoryLimits, type Options, type Store } from 'express-rate-limit'
@@ -5,6 +6,7 @@ import session, { type SessionData } from 'express-session'
 import fc from 'fast-check'
 import { Keyv } from 'keyv'
 import cron, { type TaskOptions } from 'node-cron'
+import { asyncScheduler } from 'rxjs'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { combine, partsOf, raft } from 'rxraft'
 import { cronCoordinator } from '../../../examples/recipes/cronCoordinator.ts'
@@ -185,7 +187,10 @@ it("replicas with the coordinator run the firings that node-cron's own choice of
   vi.stubEnv('NODE_CRON_RUN', 'true')
   onTestFinished(() => void vi.useRealTimers().unstubAllEnvs())
   const machine = combine({ expiring })
-  const node = raft({ id: 'a', machine, strict: true, now: () => Date.now() })
+  // The node keeps the real time, because `setInterval` and `performance` are not faked.
+  const schedule = asyncScheduler.schedule.bind(asyncScheduler)
+  const scheduler = { now: () => performance.now(), schedule }
+  const node = raft({ id: 'a', machine, strict: true, now: () => Date.now(), scheduler })
   node.connect()
   onTestFinished(() => node.stop())
   await node.ready()

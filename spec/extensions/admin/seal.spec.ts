@@ -2,7 +2,6 @@ import type { AnyNode } from 'rxraft/admin'
 import { memory } from 'rxraft/storage/memory'
 import { network } from 'rxraft/transport/memory'
 import { expect, it } from 'vitest'
-import { asInProduction } from '../../support/production.ts'
 import { LATEST_LEVEL } from '../../../lib/protocol/additions/levels/levels.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { containing } from '../../kv/support.ts'
@@ -25,8 +24,7 @@ function servers() {
     await nodes.get(id)?.stop()
     const machine = (own ?? release.engine.combine(release.parts.coordination)) as never
     const adapters = { storage: storages.get(id)!, transport: net.join(id) }
-    const production = { ...asInProduction(release === NEW), log: false } as const
-    const node = release.engine.raft({ id, machine, ...adapters, ...options, ...production })
+    const node = release.engine.raft({ id, machine, ...adapters, ...options, log: false })
     nodes.set(id, connected(node as AnyNode))
     if (own === undefined && id !== 'c') release.parts.serveCoordination(node)
     return node as AnyNode

@@ -1,7 +1,9 @@
 import { readFileSync, rmSync } from 'node:fs'
 import { transform } from 'esbuild'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import packageJson from '../../../package.json' with { type: 'json' }
 import { plant, type Mutant } from '../../../tools/mutants/mutant.ts'
+import { testsOf } from '../../../tools/mutants/stages.ts'
 import { mutants } from '../../../tools/mutants/table.ts'
 import { trial } from '../../../tools/mutants/trial.ts'
 import { rememberSeed, seedsFor } from '../../../tools/mutants/killingSeeds.ts'
@@ -45,6 +47,16 @@ describe('a run', () => {
 
   test.each(['0/3', '4/3', '3', '1/9999'])('refuses the shard %s', (shard) => {
     expect(() => parse(['--shard', shard])).toThrow(`--shard is ${shard}`)
+  })
+
+  test.each([
+    [1, 'test:slow'],
+    [2, 'test:tools'],
+  ] as const)('looks in stage %i with the projects and the filter of %s', (stage, script) => {
+    const command = packageJson.scripts[script].split('vitest run ')[1]!
+    const words = command.replaceAll('--project ', '--project=').match(/[^ "]+("[^"]+")?/g)!
+    const expected = words.map((word) => word.replaceAll('"', ''))
+    expect(testsOf(stage, mutants[0]!)).toEqual(expect.arrayContaining(expected))
   })
 
   test.each([

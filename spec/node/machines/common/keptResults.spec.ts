@@ -176,5 +176,5 @@ it('any log gives the same state as in 0.6, also with floors, whichever results 
     expect(today).toEqual(old)
   })
   fc.assert(property, { numRuns: runsOf(100) })
-  expect(dropped).toBeGreaterThan(50)
+  expect(dropped).toBeGreaterThan(runsOf(100) / 2)
 })

@@ -185,7 +185,7 @@ describe.each(rows)('%s: %s', (kind, way) => {
   let seen: Seen
   beforeAll(async () => {
     seen = await journeys.get(`${kind} ${way}`)!
-  }, 300_000)
+  })
   it.each(Object.keys(WHOLE) as (keyof Seen)[])('%s', (fact) => {
     expect(seen[fact]).toEqual(expected[fact])
   })
