@@ -107,14 +107,11 @@ test.skipIf(isSkipped)(
     }
     onTestFinished(browse(chromium, origin))
 
-    const { written, keys, value } = await eventually(
-      () => {
-        const said = pages.said.get(origin)
-        if (said?.error !== undefined) throw new Error(said.error.message)
-        return said?.keys && said
-      },
-      'the page',
-    )
+    const { written, keys, value } = await eventually(() => {
+      const said = pages.said.get(origin)
+      if (said?.error !== undefined) throw new Error(said.error.message)
+      return said?.keys && said
+    }, 'the page')
     const expected = Array.from({ length: written! }, (_, i) => `key-${i}`)
     expect(keys).toEqual([...expected, 'large'])
     expect(value).toBe('as it was')

@@ -8,6 +8,7 @@ import { machineLaws } from 'rxraft/testing'
 import { network } from 'rxraft/transport/memory'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { collect } from '../../node/streams/support.ts'
+import { REAL_TIME } from '../../support/realTime.ts'
 import { releaseUnless } from '../../support/releaseTier.ts'
 import { drivers, temporaryPath } from './support.ts'
 
@@ -172,6 +173,8 @@ async function threeServers(kind: (typeof KINDS)[number]) {
       members: [...'abc'],
       transport: net.join(id),
       pureQueries: true,
+      // A server that learns of its difference before the repair would emit that restore twice.
+      ...REAL_TIME,
       heartbeat: 20,
       snapshotTailBytes: 0,
       codec: id === 'c' ? { ...codec, decode } : codec,

@@ -5,9 +5,8 @@ import { memory } from 'rxraft/storage/memory'
 import { network } from 'rxraft/transport/memory'
 import { seeded } from 'rxraft/testing'
 import { expect, onTestFinished } from 'vitest'
-import { microtaskScheduler } from '../../../lib/support/microtasks.ts'
-import { monotonicScheduler } from '../../../lib/support/monotonic.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
+import { REAL_TIME } from '../../support/realTime.ts'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
 import { gotError, gotNotice, outcomeOf } from './remedy.ts'
 
@@ -35,9 +34,6 @@ export const buggy = {
 
 const STEP_MS = 5
 const LONGEST_WAIT_MS = 60_000
-
-/** Overrides the virtual time of `VirtualCluster`. */
-const REAL_TIME = { scheduler: monotonicScheduler, turnScheduler: microtaskScheduler }
 
 /** Servers that add numbers, with ids of one letter. In virtual time `a` leads at first. */
 export class Servers {

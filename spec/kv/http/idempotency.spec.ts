@@ -8,6 +8,7 @@ import {
   addRecord,
 } from '../../../kv/store/idempotencyRecords.ts'
 import { createGuard } from '../../../extensions/admin/access/guard.ts'
+import { REAL_TIME } from '../../support/realTime.ts'
 import { store } from '../../../kv/store/machine.ts'
 import type { Store } from '../../../kv/store/state.ts'
 import type { Command, Outcome, Write } from '../../../kv/store/types.ts'
@@ -264,7 +265,9 @@ describe('Idempotency-Key of tokens with a prefix', () => {
   })
 
   it('beside a member that may run version 0.2, the first tenant has the name which that version looks for', async () => {
-    const servers = await cluster('abc', '', { service, machine: { ...store, version: undefined } })
+    // Without the behaviours of production, these servers name no version, like those of 0.2.
+    const machine = { ...store, version: undefined }
+    const servers = await cluster('abc', '', { service, machine, ...REAL_TIME })
     const leader = await servers.leader()
     expect((await as(leader, 'shop/', 'shop/17')).status).toBe(200)
     expect((await as(leader, 'pay/', 'pay/17')).status).toBe(200)
