@@ -53,7 +53,7 @@ describe('examples', () => {
   for (const { code, file, at } of runnable)
     it(
       `an example runs, prints what it says, and ends: ${at}`,
-      longUnless(/^(README|docs\/guide)/.test(file)),
+      longUnless(file === 'README.md'),
       async () => {
         const result = await run(code)
         expect(result, result.stderr).toMatchObject({ code: 0 })

@@ -26,7 +26,7 @@ import {
   saveAll,
 } from '../../../extensions/testing/laws/storage/run.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
-import { itOfVariant } from '../../support/releaseTier.ts'
+import { itOfVariant, LONG } from '../../support/releaseTier.ts'
 
 const directory = temporaryDirectories()
 
@@ -36,7 +36,7 @@ const segmentSize = 1 << 20
 describe('file fulfils the contract of a storage', () => {
   storageLaws(itOfVariant, () => pipe(identity, file(directory(), { segmentSize })))
 })
-describe('file without fsync fulfils the contract of a storage', () => {
+describe('file without fsync fulfils the contract of a storage', LONG, () => {
   storageLaws(itOfVariant, () => file(directory(), { unsafeNoFsync: true, segmentSize }))
 })
 // Without these flags, as on Windows and macOS, the next three would repeat the first. Two of them use the pool, as Deno does.
@@ -48,16 +48,20 @@ withFlags('file with a datasync after each write fulfils the contract of a stora
     fileStorage({ ...poolFileSystem, durableFlag: 0 }, directory(), segmentSize),
   )
 })
-withFlags('file through the page cache fulfils the contract of a storage', () => {
+withFlags('file through the page cache fulfils the contract of a storage', LONG, () => {
   storageLaws(itOfVariant, () =>
     fileStorage({ ...poolFileSystem, directFlag: 0 }, directory(), segmentSize),
   )
 })
-withFlags('file on a system that refuses direct writes fulfils the contract of a storage', () => {
-  storageLaws(itOfVariant, () =>
-    fileStorage({ ...nodeFileSystem, preallocate: refusingDirect }, directory(), segmentSize),
-  )
-})
+withFlags(
+  'file on a system that refuses direct writes fulfils the contract of a storage',
+  LONG,
+  () => {
+    storageLaws(itOfVariant, () =>
+      fileStorage({ ...nodeFileSystem, preallocate: refusingDirect }, directory(), segmentSize),
+    )
+  },
+)
 describe('file in small segments fulfils the contract of a storage', () => {
   storageLaws(it, () => file(directory(), { segmentSize: 16 << 10 }))
 })
