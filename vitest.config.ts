@@ -20,7 +20,9 @@ const apart = specs('**/*.apart')
 const release = specs('**/*.release')
 
 /** The specs of tools run in the second stage, except those of the tools that other specs use, of the product, and of stale mutants. */
-const tools = specs('tools/!(rig|mutants)/**/!(rareCases|everything|*.quick|*.release)')
+const tools = specs(
+  'tools/!(rig|mutants)/**/!(rareCases|everything|*.quick|*.slow|*.apart|*.release)',
+)
 
 /** These install other tools, such as Jest, pm2, Deno and Bun. */
 const installs = specs('release/**/*')
@@ -86,7 +88,7 @@ export default defineConfig({
       project({
         name: 'quick',
         include: quick,
-        exclude: [...specs('**/*.slow'), ...apart, ...release],
+        exclude: [...specs('**/*.slow'), ...apart, ...release, ...installs],
         isolate: false,
         // These specs hardly wait, and each further process would load the sources again.
         maxWorkers: workers(0),
@@ -101,8 +103,8 @@ export default defineConfig({
         pool: smallHeaps,
       }),
       project({ name: 'tools', include: tools, isolate: false }),
-      project({ name: 'apart', include: apart }),
-      project({ name: 'release', include: release, isolate: false }),
+      project({ name: 'apart', include: apart, exclude: installs }),
+      project({ name: 'release', include: release, exclude: installs, isolate: false }),
       project({
         name: 'installs',
         include: installs,

@@ -5,6 +5,9 @@ cd "$(dirname "$0")/.."
 export CI=true
 exec </dev/null
 
+# Background jobs ignore Ctrl-C, and would start their next check.
+trap 'jobs -p | xargs -r kill 2>/dev/null || true' EXIT
+
 status=0
 COSTS=$PWD/coverage/costs-$(basename "$0").txt
 FAILED=$PWD/coverage/failed-$(basename "$0").txt
@@ -24,6 +27,6 @@ finish() {
   wait
   echo "The ten costliest files, in processor time:"
   sort -rn "$COSTS" | sed -n 1,10p || true
-  FAILED=$FAILED node .ci/count.js "$@" || status=$?
+  FAILED=$FAILED STATUS=$status node .ci/count.js "$@" || status=$?
   exit "$status"
 }

@@ -30,7 +30,7 @@ function failuresOf(file) {
 const failures = []
 let [passed, skipped] = [0, 0]
 for (const path of process.argv.slice(2)) {
-  if (!existsSync(path)) {
+  if (!existsSync(path) || readFileSync(path).length === 0) {
     failures.push({ name: path, message: 'The run left no report.' })
     continue
   }
@@ -42,7 +42,10 @@ for (const path of process.argv.slice(2)) {
   skipped -= tests.filter((test) => isOfOtherTier(path, test)).length
 }
 
-const { FAILED = '' } = process.env
+const { FAILED = '', STATUS = '0' } = process.env
+// Vitest leaves unhandled errors out of its report.
+if (STATUS !== '0' && failures.length === 0)
+  failures.push({ name: 'a run of tests', message: 'Look for "Unhandled" in the output above.' })
 const commands = existsSync(FAILED) ? readFileSync(FAILED, 'utf8').split('\n').filter(Boolean) : []
 failures.push(...commands.map((name) => ({ name, message: 'Its output is above.' })))
 

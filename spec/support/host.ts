@@ -1,16 +1,23 @@
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { atExit } from '../../tools/rig/atExit.ts'
 import { startPatience } from '../../tools/rig/host/patience.ts'
 import { startSlowHost } from '../../tools/rig/host/slowHost.ts'
 
-export const isSlowHost = !['', '0', 'false'].includes(process.env['SLOW_HOST'] ?? '')
+const { SLOW_HOST = '' } = process.env
+if (!['', '0', '1'].includes(SLOW_HOST))
+  throw new Error(`SLOW_HOST is "${SLOW_HOST}": it should be 1 or 0`)
+
+export const isSlowHost = SLOW_HOST === '1'
 
 /** Vitest calls this once before all specs, whose processes inherit the variables. */
 export async function setup(): Promise<(() => Promise<void>) | undefined> {
   // A run that a spec has started is on the host of that spec.
   if (process.env['HOST_CLOCK'] !== undefined) return undefined
   const directory = mkdtempSync(join(tmpdir(), 'rxraft-host-'))
+  const remove = () => rmSync(directory, { recursive: true, force: true })
+  const cancel = atExit(remove)
   // Some specs start programs as another user.
   chmodSync(directory, 0o755)
   const before = { ...process.env }
@@ -23,6 +30,7 @@ export async function setup(): Promise<(() => Promise<void>) | undefined> {
     Object.assign(process.env, before)
     await slowHost?.stop()
     await patience.timekeeper.end()
-    rmSync(directory, { recursive: true })
+    cancel()
+    remove()
   }
 }

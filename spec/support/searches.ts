@@ -1,8 +1,13 @@
 // A spec with a random search has the module tag `search`, so `npm run test:long` repeats it in full with new seeds.
 import { TestRunner } from 'vitest'
 
+export function parseSeed(text = ''): number {
+  if (/^\d{0,15}$/.test(text)) return text === '' ? 1 : Number(text)
+  throw new Error(`SEED is "${text}": it should be a whole number, such as 7`)
+}
+
 /** Searches try the same values in every run, unless `SEED` asks for others. */
-export const FIRST_SEED = Number(process.env['SEED'] ?? 1)
+export const FIRST_SEED = parseSeed(process.env['SEED'])
 
 /** A search makes one in so many of its runs in `npm run test:slow`. */
 const STRIDE = 8

@@ -4,9 +4,9 @@ import { beforeAll, chai } from 'vitest'
 import './equalBytes.ts'
 import { catchUpWithCalendar } from './patience.ts'
 import { recordProcessorTime } from './processorTime.ts'
+import { FIRST_SEED } from './searches.ts'
 
-// Property tests try the same values in every run, unless `SEED` asks for others.
-fc.configureGlobal({ seed: Number(process.env['SEED'] ?? 1) })
+fc.configureGlobal({ seed: FIRST_SEED })
 
 // The summary of CI has no diff, so the message of a failure must show the values.
 chai.config.truncateThreshold = 600
