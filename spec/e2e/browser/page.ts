@@ -31,7 +31,8 @@ async function say(said: Said): Promise<Answer> {
 
 /** Writes one key after the other until the test says stop, and watches the changes. */
 async function use({ servers, secret }: Told): Promise<Said> {
-  const store = connect({ servers, secret, timeout: 20_000 })
+  // A browser keeps the real time while the servers' clock slows down, so only the test has a limit.
+  const store = connect({ servers, secret, timeout: Infinity })
   const changes: Change[] = []
   store.watch('', 1).subscribe((change) => changes.push(change))
   let written = 0

@@ -32,6 +32,7 @@ const WAITS = `
     refreshed: (done) => setTimeout(done, 200).refresh(),
     interval: (done) => { const it = setInterval(() => done(clearInterval(it)), 200) },
     promise: (done) => require('timers/promises').setTimeout(200).then(done),
+    socket: (done) => new (require('net').Socket)().setTimeout(200, done),
     signal: (done) => AbortSignal.timeout(200).addEventListener('abort', done),
   }
   const ended = {}
@@ -78,6 +79,7 @@ it.skipIf(!isLinux).for([
       'promise',
       'refreshed',
       'signal',
+      'socket',
       'timeout',
     ])
     expect(Math.min(...Object.values(ended))).toBeGreaterThan(190)

@@ -1,5 +1,6 @@
 /** The clocks and timers of this thread, from which a test can take the time that it has lost. */
 import { syncBuiltinESMExports } from 'node:module'
+import { Socket } from 'node:net'
 import timers from 'node:timers/promises'
 
 /** Returns the milliseconds that do not count, as a total that never falls. */
@@ -57,8 +58,26 @@ function install(): Time {
     for (let left; (left = due - own.real() + own.lost()) > 1;) await sleep(left, value, options)
     return result
   }
+  replaceSocketTimers(setPatientTimeout)
   syncBuiltinESMExports()
   return own
+}
+
+/** A socket keeps its timer under a private symbol, and refreshes it with each read and write. */
+function replaceSocketTimers(start: typeof setTimeout): void {
+  type Internal = Socket & Record<symbol, Timer | undefined> & { _onTimeout(): void }
+  const apply = (set: Socket['setTimeout'], socket: Internal, values: [ms: number]): Socket => {
+    set.apply(socket, values)
+    const key = Object.getOwnPropertySymbols(socket).find((it) => it.description === 'timeout')
+    const timer = key && socket[key]
+    if (key && timer && timer._idleTimeout > 0) {
+      socket[key] = start(() => socket._onTimeout(), timer._idleTimeout).unref() as Timer
+      timer.close()
+    }
+    return socket
+  }
+  const set = Reflect.get(Socket.prototype, 'setTimeout')
+  Socket.prototype.setTimeout = new Proxy(set, { apply })
 }
 
 /** Makes timers that wait on for as long as time was lost. They stay the objects of Node.js. */

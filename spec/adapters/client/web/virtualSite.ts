@@ -87,6 +87,7 @@ export class VirtualSite {
   leader = ''
   /** The server to which `ip_hash` sends the clients. */
   home = 'a'
+  readonly #knownLeaders = new Map<string, string | undefined>()
   readonly #random: () => number
   readonly #disks = new Map(IDS.map((id) => [id, memoryDisk()]))
   readonly #peers = network({
@@ -121,6 +122,8 @@ export class VirtualSite {
     for (const id of IDS) site.start(id)
     await site.until(() => site.leader !== '')
     await site.pass(500)
+    // With some seeds, a second candidate deposes the first leader at once.
+    await site.until(() => IDS.every((id) => site.#knownLeaders.get(id) === site.leader))
     site.home = site.follower
     return site
   }
@@ -147,7 +150,10 @@ export class VirtualSite {
       random: this.#random,
       ...(limits as object),
     }) as unknown as Running['node']
-    node.leader$.subscribe((leader) => leader?.id === id && (this.leader = id))
+    node.leader$.subscribe((leader) => {
+      this.#knownLeaders.set(id, leader?.id)
+      if (leader?.id === id) this.leader = id
+    })
     const http = createServer()
     const served = hasHandles ? (handleOf(node).node as unknown as typeof node) : node
     const { watch } = serveCoordination(served)
