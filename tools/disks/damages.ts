@@ -94,8 +94,11 @@ export const DAMAGES = {
 export const DIRECTORY_DAMAGES = {
   /** A move to another disk. The storage looks every 100 ms, and nobody writes meanwhile. */
   'replace-by-copy'(directory) {
-    const script = 'cp -a "$0" "$0.copy" && rm -r "$0" && mv "$0.copy" "$0" && sleep 0.1'
+    const script = 'cp -a "$0" "$0.copy" && rm -r "$0" && mv "$0.copy" "$0"'
     execFileSync('sh', ['-c', script, directory])
+    // On the storage's own clock, which runs slower in a spec on a busy host.
+    const [end, never] = [performance.now() + 100, new Int32Array(new SharedArrayBuffer(4))]
+    while (performance.now() <= end) Atomics.wait(never, 0, 0, 10)
   },
   /** What `jest -u` does to each folder of its project. */
   'update-test-snapshots'(directory) {

@@ -10,20 +10,21 @@ const SELECTIONS: Record<Stage, readonly string[]> = {
   2: [...FIRST, '--project=tools', '--tagsFilter=not release'],
 }
 
+// Vitest needs only a part of a path. Whole ones would make these specs inputs of the release's mutants, which run none of them.
 const OF_CLUSTERS = [
-  'spec/lib/protocol/',
-  'spec/operators/',
-  'spec/bugs/',
-  'spec/node/',
-  'spec/extensions/testing/simulation/',
-  'spec/tools/sim/',
+  'lib/protocol/',
+  'operators/',
+  'bugs/',
+  'node/',
+  'extensions/testing/simulation/',
+  'tools/sim/',
 ]
 
 /** A whole stage for each defect would take days, so only the specs near it run. */
 function specsNear({ setting = {} }: Mutant): readonly string[] {
   if (setting.spec !== undefined) return [setting.spec]
-  if (setting.replicas !== undefined) return ['spec/extensions/replica/']
-  return setting.indexes ? ['spec/lib/table/'] : OF_CLUSTERS
+  if (setting.replicas !== undefined) return ['extensions/replica/']
+  return setting.indexes ? ['lib/table/'] : OF_CLUSTERS
 }
 
 /** The arguments of Vitest for the tests of a stage that are near a defect. */
