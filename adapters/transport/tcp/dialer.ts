@@ -9,7 +9,9 @@ import {
   first,
   identity,
   Observable,
+  of,
   repeat,
+  retry,
   switchMap,
   take,
   takeUntil,
@@ -121,9 +123,20 @@ export const openSocket = (
     const onread = reusesChunks ? directReads(() => latest) : undefined
     return options.security
       .dials({ ...address, lookup: options.names.lookup, onread }, peer.id)
-      .map((dial) => socketOf(() => (latest = dial()), options))
+      .map((dial) => socketOf(() => (latest = dial()), options).pipe(againIfReset))
       .reduceRight((next$, socket$) => socket$.pipe(ifRefused(next$)))
   })
+
+/** A server that stops resets its unfinished handshakes, so only a second reset shows a refusal. */
+const againIfReset = retry<Socket>({
+  count: 1,
+  delay: (error: unknown) => (isReset(error) ? of(0) : throwError(() => error)),
+})
+
+const isReset = (error: unknown): boolean =>
+  error instanceof ConnectionFailure &&
+  error.code === 'peer-refused' &&
+  ['ECONNRESET', 'EPIPE'].includes((error.cause as NodeJS.ErrnoException | undefined)?.code ?? '')
 
 /** Tries another key. If that fails too, the first error counts: its key was the likeliest. */
 const ifRefused = (next$: Observable<Socket>): MonoTypeOperatorFunction<Socket> =>

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { createServer as createPlainServer } from 'node:net'
 import { connect, createServer, type ConnectionOptions, type TLSSocket } from 'node:tls'
 import { describe, expect, it } from 'vitest'
 import { tcp, type Certificates, type TcpOptions } from '../../../adapters/transport/tcp.ts'
@@ -28,6 +29,27 @@ const portOf = (address: string): number => Number(address.split(':')[1])
 
 const tlsStranger = async (at: string, options: ConnectionOptions): Promise<RawClient> =>
   closing(await connectRawTls(at, options))
+
+describe.each<[string, () => Partial<TcpOptions>]>([
+  ['a shared secret', () => ({ secret })],
+  ['certificates', () => ({ tls: authority().issue(['raft://spec/a']) })],
+])('a peer that hangs up in a TLS handshake with %s', (_, security) => {
+  it.each([
+    ['is unreachable if it has stopped', true, 'peer-unreachable'],
+    ['has refused if it does so again', false, 'peer-refused'],
+  ])('%s', async (_, stops, code) => {
+    const peers = await addresses('a', 'b')
+    const b = createPlainServer((socket) => {
+      if (stops) b.close()
+      socket.destroy()
+    })
+    closing(b)
+    await new Promise<void>((resolve) => b.listen(portOf(peers['b']!), '127.0.0.1', resolve))
+    const a = run('a', peers, security())
+    await eventually(() => a.notices.some(({ peer }) => peer === 'b'), 'a notice about b')
+    expect(a.notices.find(({ peer }) => peer === 'b')?.code).toBe(code)
+  })
+})
 
 describe('with a shared secret', () => {
   it.each<[string, Partial<TcpOptions>]>([
