@@ -1,7 +1,7 @@
 import { noop, type Batch } from '../../batch.ts'
 import { OutsideCluster, UnknownMembers, WrongServer } from '../../errors.ts'
 import { append, emptyLog, filterBatches } from '../../log.ts'
-import { serversOf } from '../../members.ts'
+import { initialConfiguration, serversOf } from '../../members.ts'
 import type { Envelope, Message } from '../../messages.ts'
 import { namingEntry, namingIn } from '../../entries/naming.ts'
 import { firstLevel } from '../levels/seal.ts'
@@ -93,7 +93,7 @@ function admitLeader(
   if (!hasLog) {
     // The dropped log is still on disk, and so is its identity.
     if (state.cluster.identityOnDisk.id !== undefined) return [turn, 'nothing']
-    return [identity.isConfirmed ? saveIdentity(turn, identity) : turn, 'all']
+    return [identity.isConfirmed ? joinCluster(turn, identity) : turn, 'all']
   }
   return [saveIdentity(turn, identity), 'all']
 }
@@ -122,6 +122,14 @@ export const awaitsLog = ({ cluster, log }: State): boolean =>
 
 const confirm = (turn: Turn): Turn =>
   saveIdentity(turn, { id: turn.state.cluster.identity.id, isConfirmed: true })
+
+/** A server that names only itself has not begun this cluster alone, as its disk would say after a restart. */
+function joinCluster(turn: Turn, identity: Identity): Turn {
+  const { cluster, config } = turn.state
+  if (cluster.initialMembers.voters.join() !== config.id) return saveIdentity(turn, identity)
+  const joining = update(turn, { cluster: { initialMembers: initialConfiguration([]) } })
+  return saveIdentity(joining, identity)
+}
 
 /** Drops a log without commands. The leader's log replaces it from entry 1 on (rule 7). */
 function dropLog(turn: Turn): Turn {

@@ -1,7 +1,16 @@
 import { describe, expect, it } from 'vitest'
 import { UnknownMembers, WrongServer } from '../../../../lib/protocol/errors.ts'
 import { EMPTY } from '../harness/disk.ts'
-import { earlierDirectory, SHOP, started, unconfirmed, directoryOf } from './script.ts'
+import { heartbeat } from '../harness/messages.ts'
+import {
+  earlierDirectory,
+  receive,
+  saveAll,
+  SHOP,
+  started,
+  unconfirmed,
+  directoryOf,
+} from './script.ts'
 
 describe('the directory of a server', () => {
   it('a directory does not open for another server', () => {
@@ -17,6 +26,26 @@ describe('the directory of a server', () => {
     expect(member.disk.identity).toMatchObject({ server: 'a', id: undefined, isConfirmed: false })
     expect(() => started('b', 'abc', member.disk.directory)).toThrow(WrongServer)
   })
+})
+
+describe('an empty log beside a confirmed identity', () => {
+  it('an empty log is refused if the server has begun its cluster alone', () => {
+    const { identity } = directoryOf('a', SHOP, 'a')
+    expect(() => started('a', 'a', { ...EMPTY, term: 1, identity: identity! })).toThrow(
+      'a has committed entries',
+    )
+  })
+
+  it.each(['a', 'abc', ''])(
+    'a server with the option members "%s" starts after it has saved only the identity of a leader',
+    (option) => {
+      const member = started('a', option)
+      receive(member, 'b', SHOP, heartbeat(5))
+      saveAll(member)
+      expect(member.disk.directory).toMatchObject({ batches: [], identity: SHOP })
+      expect(started('a', option, member.disk.directory).state.role.type).toBe('follower')
+    },
+  )
 })
 
 describe('options that name at least as many unknown members as known ones', () => {
