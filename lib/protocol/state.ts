@@ -1,3 +1,4 @@
+import { heededRooms } from './additions/health/heededRooms.ts'
 import type { Resource } from './errors/lackOf.ts'
 import { NO_COMPARISON, type Comparison } from './comparison/state/comparison.ts'
 import type { AppliedEvent, Fingerprint, ProposeEvent } from './events.ts'
@@ -68,6 +69,8 @@ export interface State extends Ballot {
     readonly free: number
     readonly applied: Index
     readonly shortage: 'heap' | 'container' | 'reported' | undefined
+    readonly isOwn?: boolean | undefined
+    readonly maxLog?: number | undefined
     readonly until: Millis
   }[]
   /** Messages that break the protocol, counted since the start. */
@@ -143,7 +146,7 @@ export interface ClusterState {
 export interface LastLeadership {
   /** The highest committed index that each server had acknowledged. */
   readonly acked: ReadonlyMap<NodeId, Index>
-  /** The last transfer to a server with a higher priority. */
+  /** The last transfer to a server with a higher priority, or with more room. */
   readonly priorityTransfer: { readonly to: NodeId; readonly at: Millis } | undefined
 }
 
@@ -553,12 +556,12 @@ export const otherVoters = ({ members, config }: State): readonly NodeId[] =>
 export const countsAsFull = (state: State): boolean =>
   state.isFull || (state.rooms.length > 0 && fullServers(state).includes(state.config.id))
 
-/** Servers that are short of memory or of disk space. Only a leader knows what each application reports. */
-export function fullServers({ isFull, role, config, rooms }: State): readonly NodeId[] {
+/** Servers for whose memory or disk space the cluster refuses new data. Only a leader knows what each application reports. */
+export function fullServers({ isFull, role, config, members, rooms }: State): readonly NodeId[] {
   const full = isFull ? [config.id] : []
   if (role.type === 'leader')
     for (const peer of role.progress) if (peer.fullUntil > 0) full.push(peer.id)
-  for (const { server, shortage } of rooms)
+  for (const { server, shortage } of heededRooms(members, rooms))
     if (shortage !== undefined && !full.includes(server)) full.push(server)
   return full
 }

@@ -23,14 +23,25 @@ function readOrSkip(path: string): string {
 const wholeHeap = (): number =>
   runtime()?.getBuiltinModule?.('node:v8').getHeapStatistics().heap_size_limit || Infinity
 
+let environment: string | undefined
+
+/** `NODE_OPTIONS` as V8 has read it, where that is known: Linux keeps the environment with which a process began. */
+function optionsAtStart(flags: string): string | undefined {
+  environment ??= readOrSkip('/proc/self/environ')
+  if (environment === '' || flags.includes('--env-file')) return undefined
+  return /(?:^|\0)NODE_OPTIONS=([^\0]*)/.exec(environment)?.[1] ?? ''
+}
+
 /** The bytes of lasting objects at which V8 ends this thread. */
 export function heapLimit(): number {
   const { getBuiltinModule, versions, env, execArgv = [], constrainedMemory } = runtime() ?? {}
   // The heap of Bun has no limit, and its figure grows with the heap.
   if (getBuiltinModule === undefined || versions?.['bun']) return Infinity
+  const atStart = optionsAtStart(execArgv.join(' '))
   return oldSpace({
     whole: wholeHeap(),
-    flags: [env?.['NODE_OPTIONS'], ...execArgv].join(' '),
+    flags: [atStart, ...execArgv].join(' '),
+    doubtful: atStart === undefined ? env?.['NODE_OPTIONS'] : undefined,
     ofThread: getBuiltinModule('node:worker_threads').resourceLimits,
     memory: Math.min(getBuiltinModule('node:os').totalmem(), constrainedMemory?.() || Infinity),
     major: parseInt(versions?.node ?? ''),
@@ -40,6 +51,8 @@ export function heapLimit(): number {
 interface HeapFacts {
   readonly whole: number
   readonly flags: string
+  /** Flags that the program may have set after its start, as dotenv does. They count if they explain `whole`. */
+  readonly doubtful?: string | undefined
   readonly ofThread: { readonly maxOldGenerationSizeMb?: number | undefined } | undefined
   /** What Node.js takes for the memory of its host. */
   readonly memory: number
@@ -47,19 +60,41 @@ interface HeapFacts {
 }
 
 /** V8 does not tell the limit of its old space, so this repeats how Node.js sets it. */
-export function oldSpace({ whole, flags, ofThread, memory, major }: HeapFacts): number {
+export function oldSpace({
+  whole,
+  flags,
+  doubtful = '',
+  ofThread,
+  memory,
+  major,
+}: HeapFacts): number {
+  // Young objects get three spaces. By default each is a share of the old space, up to a largest size.
+  const [share, largest] = major < 23 ? [128, 16 * MIB] : [32, 64 * MIB]
+  const all = spacesIn(`${doubtful} ${flags}`, memory)
+  // V8 rounds a young space up to a power of two.
+  const young = 3 * (2 ** Math.ceil(Math.log2(all.semiSpace)) || largest)
+  const fits = all.old ? all.old < whole && whole <= all.old + young : young < whole
+  const { old, semiSpace } = fits ? all : spacesIn(flags, memory)
+  const given = old || Number(ofThread?.maxOldGenerationSizeMb) * MIB
+  const usual = Math.min(whole / (share + 3), largest)
+  return Math.floor(given < whole ? given : whole - 3 * (semiSpace || usual))
+}
+
+/** `NaN` where no flag says it. */
+interface Spaces {
+  readonly old: number
+  readonly semiSpace: number
+}
+
+function spacesIn(flags: string, memory: number): Spaces {
   const flag = (name: string): number => {
     const pattern = new RegExp(`-${name.replaceAll('-', '[-_]')}[= ]"?([\\d.]+)`, 'g')
     return Number([...flags.matchAll(pattern)].at(-1)?.[1])
   }
-  const given =
-    (flag('max-old-space-size-percentage') / 100) * memory ||
-    flag('max-old-space-size') * MIB ||
-    Number(ofThread?.maxOldGenerationSizeMb) * MIB
-  // Young objects get three spaces. By default each is a share of the old space, up to a largest size.
-  const [share, largest] = major < 23 ? [128, 16 * MIB] : [32, 64 * MIB]
-  const semiSpace = flag('max-semi-space-size') * MIB || Math.min(whole / (share + 3), largest)
-  return Math.floor(given < whole ? given : whole - 3 * semiSpace)
+  return {
+    old: (flag('max-old-space-size-percentage') / 100) * memory || flag('max-old-space-size') * MIB,
+    semiSpace: flag('max-semi-space-size') * MIB,
+  }
 }
 
 /** The bytes that lasting objects can take in this thread. The rest of the process needs half of a container. */

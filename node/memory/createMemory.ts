@@ -1,4 +1,15 @@
-import { BehaviorSubject, defer, first, map, of, switchMap, tap } from 'rxjs'
+import {
+  BehaviorSubject,
+  combineLatest,
+  defer,
+  EMPTY,
+  first,
+  map,
+  of,
+  startWith,
+  switchMap,
+  tap,
+} from 'rxjs'
 import type { Observable, SchedulerLike } from 'rxjs'
 import type { Event } from '../../lib/protocol/events.ts'
 import { bytesAfter } from '../../lib/protocol/log.ts'
@@ -7,21 +18,22 @@ import type { State } from '../../lib/protocol/state.ts'
 import type { MemoryUsage } from '../../lib/types/toolTypes.ts'
 import type { MachineDriver } from '../machines/driver.ts'
 import type { Reporting } from '../notices/notices.ts'
+import { logLimit, reserveOf, takeCensus, type Census } from './census.ts'
 import { DataOfMachine } from './dataOfMachine.ts'
 import { gaugeOfProcess, SHARES_HOST, withContainer } from './gauge.ts'
-import { describeLargest, heldBytes } from './largest.ts'
-import { fullLevel, MemoryWatch } from './memoryWatch.ts'
-import { withSnapshotRoom } from './snapshotRoom.ts'
-import { reportRoom, withNotices } from './reportMemory.ts'
+import { bytesBesideState, describeLargest, describeOwn, type Holdings } from './largest.ts'
+import { fullLevel, MemoryWatch, type Reading } from './memoryWatch.ts'
+import { reportRoom, roomOf, withNotices } from './reportMemory.ts'
 
 interface Settings extends Reporting {
   readonly full$: Observable<boolean>
+  readonly refuseWhenFull: boolean
   readonly scheduler: SchedulerLike
 }
 
 /** What a node has for its memory. */
 export interface Memory {
-  /** Absent where nothing can be measured, as in virtual time. */
+  /** For the gate. Absent where nothing can be measured, as in virtual time, or nothing is refused. */
   readonly watch: MemoryWatch | undefined
   readonly data: DataOfMachine
   /** The application's own `full$`, for the engine to subscribe to. */
@@ -35,7 +47,7 @@ export interface Memory {
 export function createMemory(
   options: { readonly machine: object; readonly scheduler?: unknown },
   driver: MachineDriver<never, unknown>,
-  { full$, scheduler, notices }: Settings,
+  { full$, refuseWhenFull, scheduler, notices }: Settings,
   dispatcher: () => { readonly state: State; readonly state$: Observable<State> },
 ): Memory {
   const { machine } = options
@@ -56,39 +68,52 @@ export function createMemory(
   const { maxMemory } = data.ownLimit ?? {}
   const limited =
     gauge && maxMemory ? withContainer(gauge, maxMemory / fullLevel(gauge.limits.heap)) : gauge
+  let census: Census | undefined
+  const held = () =>
+    census?.bytes === undefined ? undefined : census.bytes + bytesBesideState(holdings())
   const watch =
     limited &&
-    new MemoryWatch(
-      withSnapshotRoom(limited, machine, () => driver.reducer?.view().state),
-      {
-        applied,
-        held: () => heldBytes(holdings()),
-        canRefuse: (it) => data.canRefuse(it),
-      },
-    )
-  const largest = ({ used, kind }: MemoryUsage): string => {
-    // The bytes of the log are outside the heap.
-    const counted = kind === 'heap' ? { ...holdings(), log: { count: 0, bytes: 0 } } : holdings()
-    const phrase = describeLargest(counted, used)
-    return phrase === undefined ? '' : `, and ${phrase}`
-  }
+    new MemoryWatch(limited, {
+      applied,
+      held,
+      hasApplication: data.ownLimit === undefined,
+      reserve: () => reserveOf(census),
+      canRefuse: (it) => data.canRefuse(it),
+    })
   const isFull$ = new BehaviorSubject(false)
   const declared$ = defer(() => dispatcher().state$).pipe(
     map(() => data.declares),
     first(Boolean, false),
   )
-  const reading$ = watch?.reading$.pipe(withNotices(notices, largest, data.ownLimit))
+  const state = () => driver.reducer?.view().state
+  const counted = { machine, applied, state, heapLimit: gauge?.limits.heap ?? Infinity }
+  const reading$ = (watch?.reading$ ?? EMPTY).pipe(
+    takeCensus(counted, scheduler, (latest) => (census = latest)),
+    withNotices(notices, (it) => whoHas(it, holdings(), held()), refuseWhenFull, data.ownLimit),
+  )
   // Only `grows` makes the other servers act on it. A machine in a thread declares that once it is open.
   const isReported$ = isFull$.pipe(switchMap((isFull) => (isFull ? declared$ : of(false))))
+  const room$ = combineLatest([reading$.pipe(startWith(undefined)), isReported$]).pipe(
+    map(([it, says]) => roomOf(refuseWhenFull ? it : undefined, says, it && logLimit(census, it))),
+  )
   return {
-    watch,
+    watch: refuseWhenFull ? watch : undefined,
     data,
     full$: full$.pipe(tap((isFull) => isFull$.next(isFull))),
-    effect: () => reportRoom(reading$, isReported$, scheduler),
+    effect: () => reportRoom(room$, scheduler),
     usage: () => {
       if (watch === undefined) return undefined
       const { used, limit, size, kind, isHigh, isFull } = watch.latest
       return { used, limit, size, kind, isHigh, isFull }
     },
   }
+}
+
+/** A clause for a warning, or nothing. */
+function whoHas({ used, kind, isOwn }: Reading, holdings: Holdings, held = 0): string {
+  if (isOwn) return `, but ${describeOwn(held)}`
+  // The bytes of the log are outside the heap.
+  const counted = kind === 'heap' ? { ...holdings, log: { count: 0, bytes: 0 } } : holdings
+  const phrase = describeLargest(counted, used)
+  return phrase === undefined ? '' : `, and ${phrase}`
 }

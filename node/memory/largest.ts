@@ -30,8 +30,7 @@ const SESSION_BYTES = 530
 export function describeLargest(holdings: Holdings, used: number): string | undefined {
   try {
     const { bytes, largest } = measure(holdings)
-    if (largest === undefined || bytes < SMALL_SHARE * used)
-      return `the cluster's data takes only about ${formatSize(bytes)}, and the application's own objects take the rest`
+    if (largest === undefined || bytes < SMALL_SHARE * used) return describeOwn(bytes)
     const { name, count, unit } = largest
     const remedy = largest.remedy === undefined ? '' : `, which ${largest.remedy}`
     return `the largest is ${printable(name)}, with ${formatCount(count)} ${unit} and about ${formatSize(largest.bytes)}${remedy}`
@@ -41,13 +40,13 @@ export function describeLargest(holdings: Holdings, used: number): string | unde
   }
 }
 
-/** An estimate of all that the node holds, or 0 for a state that it cannot read. */
-export function heldBytes(holdings: Holdings): number {
-  try {
-    return measure(holdings).bytes
-  } catch {
-    return 0
-  }
+export const describeOwn = (held: number): string =>
+  `the cluster's data takes only about ${formatSize(held)}, and the application's own objects take the rest`
+
+/** What a node holds beside its state, from counters. */
+export function bytesBesideState({ driver, log }: Holdings): number {
+  const facts = driver.facts()
+  return log.bytes + ofSessions(facts).bytes + facts.outbox.size
 }
 
 function measure({ machine, driver, log }: Holdings) {

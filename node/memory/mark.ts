@@ -14,20 +14,21 @@ export interface Alive {
 
 export interface Mark {
   readonly isPassed: boolean
+  /** Since its start, nothing has shown that the server is below the level. */
+  readonly isFromStart?: boolean | undefined
   /** The first of the collections in a row that have found the memory above the level. */
   readonly above?: Alive
 }
 
 export const BELOW: Mark = { isPassed: false }
-/** Since its start, nothing has shown that the server is below the level. */
-export const UNKNOWN: Mark = { isPassed: false }
+export const UNKNOWN: Mark = { isPassed: false, isFromStart: true }
 
 /** A peak ends within this time. */
 const PEAK_MS = 5000
 /** Memory that grows by this share of the level, because of the node's own data, will not wait for that. */
 const GROWTH = 0.01
-/** Estimates can be half the truth, and code takes memory too. */
-const MOSTLY = 1 / 4
+/** The node's data explains memory of which it takes this share: a count can be half the truth, and code takes memory too. */
+export const MOSTLY = 1 / 4
 /** A passed mark holds down to this share of its level, so that it does not change with each write. */
 export const RELEASE = 0.97
 
@@ -35,9 +36,9 @@ export function markAfter(mark: Mark, alive: Alive): Mark {
   if (mark.isPassed) return alive.share < RELEASE ? BELOW : mark
   if (alive.share < 1) return BELOW
   // Otherwise each restart of a full server would let it grow a little more.
-  if (mark === UNKNOWN && alive.held >= MOSTLY) return { isPassed: true }
+  if (mark.isFromStart === true && alive.held >= MOSTLY) return { isPassed: true }
   const { above = alive } = mark
   const isOwn = alive.isCritical || alive.held >= above.held + GROWTH / 4
   const hasGrown = isOwn && alive.share >= above.share + GROWTH
-  return { isPassed: hasGrown || alive.at >= above.at + PEAK_MS, above }
+  return { ...mark, isPassed: hasGrown || alive.at >= above.at + PEAK_MS, above }
 }

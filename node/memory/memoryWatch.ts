@@ -2,7 +2,7 @@ import { defer, Observable, of, Subject, take } from 'rxjs'
 import type { Index, Millis } from '../../lib/protocol/types.ts'
 import type { MemoryUsage } from '../../lib/types/toolTypes.ts'
 import type { Gauge, Sizes, Usage } from './gauge.ts'
-import { BELOW, markAfter, RELEASE, UNKNOWN } from './mark.ts'
+import { BELOW, markAfter, MOSTLY, RELEASE, UNKNOWN } from './mark.ts'
 
 /** V8 gives up about here. */
 export const LAST = 0.97
@@ -21,8 +21,12 @@ const MAX_GROWTH = 200_000
 export interface Watched {
   /** `undefined` while the server restores its state or replays its log, when a collection could only harm. */
   applied(): Index | undefined
-  /** An estimate of the bytes of the state, the log and the sessions. */
-  held(): number
+  /** The bytes of the state, the log and the sessions, once they are counted. */
+  held(): number | undefined
+  /** The store has none. */
+  readonly hasApplication: boolean
+  /** The heap that a snapshot needs beside the state. */
+  reserve(): number
   /** Whether the gate could refuse the kind of data of which the state has these bytes. */
   canRefuse(bytes: number): boolean
 }
@@ -32,8 +36,18 @@ export interface Reading extends MemoryUsage {
   readonly room: number
   /** The last entry that `room` is known to include. */
   readonly applied: Index
-  /** What an entry has added to the heap, between the last two collections. */
+  /** The most that an entry has added to the heap, on average since the last collection but one. */
   readonly perEntry: number
+  readonly heap: number
+  /** What `limit` leaves for a snapshot. */
+  readonly reserve: number
+  /** The memory is high, and the cluster's data takes little of it. */
+  readonly isOwn: boolean
+}
+
+interface Collected {
+  readonly heap: number
+  readonly applied: Index
 }
 
 /** Measures a server's memory. Garbage counts until that could make a difference: then the watch has it collected. */
@@ -46,7 +60,9 @@ export class MemoryWatch {
   #high = UNKNOWN
   #full = UNKNOWN
   /** The heap after the last collection, or else at the start. */
-  #alive: { readonly heap: number; readonly applied: Index }
+  #alive: Collected
+  /** The heap before the entries whose cost is `#perEntry`. */
+  #before: Collected
   #perEntry = 0
   /** When each kind of collection may begin again. `Infinity` while one is under way. */
   readonly #due = { eager: 0, lazy: 0 }
@@ -57,7 +73,7 @@ export class MemoryWatch {
   ) {
     const usage = gauge.read()
     this.#level = fullLevel(gauge.limits.heap)
-    this.#alive = { heap: usage.heap, applied: 0 }
+    this.#alive = this.#before = { heap: usage.heap, applied: 0 }
     this.#latest = this.#reading(usage, 0)
   }
 
@@ -94,6 +110,7 @@ export class MemoryWatch {
     const usage = this.gauge.read()
     const applied = this.server.applied()
     if (applied === undefined) return this.#emit(usage, this.#latest.applied)
+    this.#perEntry = Math.min(this.#perEntry, this.#addedPerEntry(usage, applied))
     const isApplying = applied !== this.#alive.applied
     if (isApplying) this.#chooseLevel({ ...usage, heap: usage.heap + usage.young })
     // Young objects can be new data. Where none can be refused, they are no reason for a collection.
@@ -125,13 +142,13 @@ export class MemoryWatch {
   }
 
   #judge(usage: Usage, applied: Index): void {
-    const entries = applied - this.#alive.applied
-    if (entries > 0) this.#perEntry = Math.max(0, usage.heap - this.#alive.heap) / entries
+    if (applied > this.#alive.applied) this.#before = this.#alive
+    this.#perEntry = this.#addedPerEntry(usage, applied)
     this.#alive = { heap: usage.heap, applied }
     const share = this.#shareOf(usage)
     this.#chooseLevel(usage)
     const { size } = this.#reading(usage, applied)
-    const held = this.server.held() / size
+    const held = (this.server.held() ?? 0) / size
     const alive = (level: number) => ({
       share: share / level,
       held: held / level,
@@ -140,6 +157,12 @@ export class MemoryWatch {
     })
     this.#high = markAfter(this.#high, alive(highLevel(this.gauge.limits.heap)))
     this.#full = markAfter(this.#full, alive(this.#level))
+  }
+
+  /** The application's own objects count too, so the figure must fall when they go, or as more entries come. */
+  #addedPerEntry({ heap }: Sizes, applied: Index): number {
+    const entries = applied - this.#before.applied
+    return entries > 0 ? Math.max(0, heap - this.#before.heap) / entries : 0
   }
 
   /** A refusal that cannot help would only end a program that can run. */
@@ -158,7 +181,7 @@ export class MemoryWatch {
 
   #shareOf({ heap, container }: Sizes): number {
     const { limits } = this.gauge
-    return Math.max(heap / limits.heap, container / limits.container)
+    return Math.max((heap + this.server.reserve()) / limits.heap, container / limits.container)
   }
 
   #emit(sizes: Sizes, applied: Index, young = 0): Reading {
@@ -169,19 +192,31 @@ export class MemoryWatch {
 
   #reading(sizes: Sizes, applied: Index, young = 0): Reading {
     const { limits } = this.gauge
-    const isHeap = sizes.heap / limits.heap >= sizes.container / limits.container
+    const reserves = {
+      heap: Math.min(this.server.reserve(), this.#level * limits.heap),
+      container: 0,
+    }
+    const isHeap = (sizes.heap + reserves.heap) / limits.heap >= sizes.container / limits.container
     const kind = isHeap ? 'heap' : 'container'
-    const roomIn = (of: keyof Sizes): number => Math.floor(this.#level * limits[of] - sizes[of])
+    const limitOf = (of: keyof Sizes): number => Math.round(this.#level * limits[of] - reserves[of])
+    const roomIn = (of: keyof Sizes): number => Math.floor(limitOf(of) - sizes[of])
+    const isHigh = this.#high.isPassed || this.#full.isPassed
     return {
       kind,
       used: sizes[kind],
-      limit: Math.round(this.#level * limits[kind]),
+      limit: limitOf(kind),
       size: limits[kind],
-      isHigh: this.#high.isPassed || this.#full.isPassed,
+      isHigh,
       isFull: this.#full.isPassed,
       room: Math.min(roomIn('heap') - young, roomIn('container')),
       applied,
       perEntry: this.#perEntry,
+      heap: sizes.heap,
+      reserve: reserves[kind],
+      isOwn:
+        isHigh &&
+        this.server.hasApplication &&
+        (this.server.held() ?? Infinity) < MOSTLY * limitOf(kind),
     }
   }
 }

@@ -1,7 +1,5 @@
 import {
-  combineLatest,
   distinctUntilChanged,
-  EMPTY,
   interval,
   map,
   of,
@@ -25,26 +23,40 @@ type OwnRoom = Omit<Room, 'server'>
 
 const PLENTY: OwnRoom = { free: Number.MAX_SAFE_INTEGER, applied: 0, shortage: undefined }
 
-/** With more room than this, the commands that are under way cannot fill a server. */
-const isTight = ({ room, limit }: Reading): boolean => room < Math.max(32 * 2 ** 20, limit / 10)
+/** With more room than this and a tenth of its limit, the commands that are under way cannot fill a server. */
+export const TIGHT_BYTES = 32 * 2 ** 20
 
-function roomOf(reading: Reading | undefined, isReported: boolean): OwnRoom {
-  const shortage = reading?.isFull ? reading.kind : isReported ? 'reported' : undefined
-  if (reading !== undefined && isTight(reading))
-    return { free: Math.max(0, reading.room), applied: reading.applied, shortage }
-  return shortage === undefined ? PLENTY : { ...PLENTY, shortage }
+/** What a server says about itself. `isReported` stands for the application's `full$`, which holds whoever has the memory. */
+export function roomOf(
+  reading: Reading | undefined,
+  isReported: boolean,
+  maxLog?: number,
+): OwnRoom {
+  const isOwn = reading?.isOwn === true && !isReported
+  const isFull = reading?.isFull === true && !(reading.isOwn && isReported)
+  const shortage = isFull ? reading.kind : isReported ? 'reported' : undefined
+  if (reading !== undefined && reading.room < Math.max(TIGHT_BYTES, reading.limit / 10))
+    return { free: Math.max(0, reading.room), applied: reading.applied, shortage, isOwn, maxLog }
+  return shortage === undefined && maxLog === undefined
+    ? PLENTY
+    : { ...PLENTY, shortage, isOwn, maxLog }
 }
+
+const isSame = (a: OwnRoom, b: OwnRoom): boolean =>
+  a.shortage === b.shortage &&
+  a.applied === b.applied &&
+  a.isOwn === b.isOwn &&
+  (a.maxLog === undefined) === (b.maxLog === undefined) &&
+  (a === PLENTY) === (b === PLENTY)
 
 /** The events by which the other servers learn how full this one is. A server with plenty of room has none. */
 export const reportRoom = (
-  reading$: Observable<Reading> = EMPTY,
-  isFull$: Observable<boolean>,
+  room$: Observable<OwnRoom>,
   scheduler: SchedulerLike,
 ): Observable<Event> =>
-  combineLatest([reading$.pipe(startWith(undefined)), isFull$]).pipe(
-    map(([reading, isFull]) => roomOf(reading, isFull)),
+  room$.pipe(
     skipWhile((room) => room === PLENTY),
-    distinctUntilChanged((a, b) => a.shortage === b.shortage && a.applied === b.applied),
+    distinctUntilChanged(isSame),
     switchMap((room) =>
       (room === PLENTY ? of(0) : interval(ROOM_LIFETIME / 4, scheduler).pipe(startWith(0))).pipe(
         map((): Event => ({ type: 'room', room, at: scheduler.now() })),
@@ -56,9 +68,10 @@ export const reportRoom = (
 export function withNotices(
   notices: Pick<Notices, 'report'>,
   largest: (reading: Reading) => string,
+  refuses: boolean,
   own?: Pick<OwnLimit, 'warning'>,
 ): MonoTypeOperatorFunction<Reading> {
-  let [wasHigh, wasFull] = [false, false]
+  let [wasHigh, wasFull, wasOwn] = [false, false, false]
   return tap((reading) => {
     // The store reports by itself that it is full.
     const [isHigh, isFull] = [reading.isHigh, reading.isFull && own === undefined]
@@ -66,9 +79,10 @@ export function withNotices(
       const clause = largest(reading)
       notices.report('memory-high', own?.warning(clause) ?? highMessage(reading, clause))
     }
-    if (isFull && !wasFull) notices.report('memory-full', fullMessage(reading, largest(reading)))
+    if (isFull && (!wasFull || reading.isOwn !== wasOwn))
+      notices.report('memory-full', fullMessage(reading, largest(reading), refuses))
     if (wasFull && !isFull) notices.report('memory-freed', freedMessage(reading))
     if (wasHigh && !isHigh) notices.report('memory-normal', freedMessage(reading))
-    ;[wasHigh, wasFull] = [isHigh, isFull]
+    ;[wasHigh, wasFull, wasOwn] = [isHigh, isFull, reading.isOwn]
   })
 }

@@ -16,6 +16,8 @@ export interface Container {
   readonly hasKeys: boolean
   /** Returns up to `width` entries. */
   readonly sample: (width: number) => Entry[]
+  /** All values, and the keys that take memory. */
+  readonly parts: () => Iterator<unknown>
 }
 
 /** A map or a set has no quick way to its later entries, so a sample comes from so many first ones. */
@@ -43,7 +45,12 @@ const ofTable = (table: Table<Key, unknown>): Container => ({
     ...table.range({ limit: Math.ceil(width / 2) }),
     ...table.range({ limit: Math.floor(width / 2), reverse: true }),
   ],
+  parts: () => flat(table),
 })
+
+function* flat(entries: Iterable<Entry>): Generator<unknown> {
+  for (const entry of entries) yield* entry
+}
 
 function ofCollection(
   kind: 'Map' | 'Set',
@@ -60,7 +67,8 @@ function ofCollection(
     return entries
   }
   const unit = kind === 'Map' ? 'entries' : 'items'
-  return { kind, unit, count, entryBytes: 32, hasKeys: kind === 'Map', sample }
+  const parts = () => flat(prototype.entries.call(collection))
+  return { kind, unit, count, entryBytes: 32, hasKeys: kind === 'Map', sample, parts }
 }
 
 const ofArray = (array: readonly unknown[]): Container => ({
@@ -70,6 +78,7 @@ const ofArray = (array: readonly unknown[]): Container => ({
   entryBytes: 8,
   hasKeys: false,
   sample: (width) => spread(array.length, width).map((at) => [at, fieldOf(array, at)]),
+  parts: () => Array.prototype.values.call(array),
 })
 
 /** Only a list of all keys tells their number. A command that copies the object costs more. */
@@ -84,6 +93,14 @@ function ofFields(object: object): Container {
     hasKeys,
     sample: (width) =>
       spread(keys.length, width).map((at) => [keys[at], fieldOf(object, keys[at]!)]),
+    parts: () => fieldsOf(object, keys, hasKeys),
+  }
+}
+
+function* fieldsOf(object: object, keys: readonly string[], hasKeys: boolean): Generator<unknown> {
+  for (const key of keys) {
+    if (hasKeys) yield key
+    yield fieldOf(object, key)
   }
 }
 

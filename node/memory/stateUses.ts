@@ -7,8 +7,6 @@ import { containerOf, type Container } from './samples.ts'
 export interface Measured {
   readonly bytes: number
   readonly largest?: MemoryUse | undefined
-  /** How many of its objects are in no table. */
-  readonly looseObjects?: number
 }
 
 /** One estimate looks at about so many values. */
@@ -62,28 +60,26 @@ class Walk {
 
   #ofContainer(container: Container, allowance: number): Measured {
     const { kind, unit, count, entryBytes, hasKeys } = container
-    if (count === 0) return { bytes: BYTES.object, looseObjects: 1 }
+    if (count === 0) return { bytes: BYTES.object }
     // A sample of one still follows a row to its data.
     const width = Math.max(1, Math.min(allowance, count > MAX_WHOLE ? SAMPLE : count))
     const entries = container.sample(width)
     const end = this.#visits + allowance
     let objects = entries.filter(([, value]) => isObject(value)).length
-    let [sum, loose] = [0, 0]
+    let sum = 0
     let inner: MemoryUse | undefined
     for (const [key, value] of entries) {
       const share = isObject(value) ? Math.floor((end - this.#visits) / objects--) : 0
       this.#path.push(key)
-      const { bytes, largest, looseObjects = 0 } = this.measure(value, share)
-      loose += looseObjects
+      const { bytes, largest } = this.measure(value, share)
       sum += bytes + (hasKeys ? this.measure(key, 1).bytes : 0)
       this.#path.pop()
       inner = larger(inner, largest)
     }
     const bytes = BYTES.object + count * (entryBytes + sum / width)
-    const looseObjects = kind === 'table' ? 1 : 1 + (count * loose) / width
     if (kind !== 'table' && inner && inner.bytes >= MIN_SHARE * bytes)
-      return { bytes, largest: inner, looseObjects }
-    return { bytes, largest: { name: nameOf(kind, this.#path), count, unit, bytes }, looseObjects }
+      return { bytes, largest: inner }
+    return { bytes, largest: { name: nameOf(kind, this.#path), count, unit, bytes } }
   }
 }
 

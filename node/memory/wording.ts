@@ -1,5 +1,5 @@
 import type { NodeId, Shortage } from '../../lib/protocol/types.ts'
-import type { MemoryUsage } from '../../lib/types/toolTypes.ts'
+import type { Reading } from './memoryWatch.ts'
 
 const inMiB = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB`
 
@@ -24,16 +24,32 @@ export function whyRefused(server: NodeId, shortage: Shortage, bytes?: number): 
   return `${problem}: delete data, let workers finish their jobs, or ${REMEDIES[shortage]}`
 }
 
-const useOf = ({ used, size, kind }: MemoryUsage): string =>
+const useOf = ({ used, size, kind }: Reading): string =>
   `${inMiB(used)} of ${inMiB(size)} of ${PLACES[kind]} are in use`
 
-export const highMessage = (usage: MemoryUsage, largest: string): string =>
-  `this server is short of memory: ${useOf(usage)}${largest}. Delete data, or ${REMEDIES[usage.kind]}. ` +
-  'Only commands with `grows: true` are refused in time, and others can end all servers'
+const reserveOf = ({ reserve }: Reading): string =>
+  reserve < 2 ** 20 ? '' : `, a snapshot needs about ${inMiB(reserve)} more`
 
-export const fullMessage = (usage: MemoryUsage, largest: string): string =>
-  `this server is full: ${useOf(usage)}${largest}. The cluster refuses new jobs, schedules, shared values and commands with \`grows\`. ` +
-  `Delete data, let workers finish their jobs, or ${REMEDIES[usage.kind]}`
+const freeOwn = ({ kind }: Reading): string =>
+  `Look for a cache or a leak in the application, or ${REMEDIES[kind]}`
 
-export const freedMessage = (usage: MemoryUsage): string =>
-  `this server has room again: ${useOf(usage)}`
+export const highMessage = (reading: Reading, largest: string): string =>
+  `this server is short of memory: ${useOf(reading)}${reserveOf(reading)}${largest}. ` +
+  (reading.isOwn
+    ? freeOwn(reading)
+    : `Delete data, or ${REMEDIES[reading.kind]}. Only commands with \`grows: true\` are refused in time, and others can end all servers`)
+
+export function fullMessage(reading: Reading, largest: string, refuses: boolean): string {
+  const effect = !refuses
+    ? 'With `refuseWhenFull: false`, the cluster goes on, and this server may run out of memory'
+    : reading.isOwn
+      ? 'It leaves the leadership to others, and the cluster refuses new data only if no majority has room'
+      : 'The cluster refuses new jobs, schedules, shared values and commands with `grows`'
+  const remedy = reading.isOwn
+    ? freeOwn(reading)
+    : `Delete data, let workers finish their jobs, or ${REMEDIES[reading.kind]}`
+  return `this server is full: ${useOf(reading)}${reserveOf(reading)}${largest}. ${effect}. ${remedy}`
+}
+
+export const freedMessage = (reading: Reading): string =>
+  `this server has room again: ${useOf(reading)}`

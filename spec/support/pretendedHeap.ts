@@ -5,15 +5,20 @@ import { onTestFinished, vi } from 'vitest'
 
 const MIB = 2 ** 20
 
-/** Nodes that start in this test see a heap of 100 MiB, of which `alive()` are in use. `spec/e2e/fullHeap` has real ones. */
-export function pretendHeap(alive: () => number): void {
+/** Nodes that start in this test see a heap of 100 MiB, of which `alive()` are in use, beside `buffers()`. `spec/e2e/fullHeap` has real ones. */
+export function pretendHeap(alive: () => number, buffers = () => 0): void {
   const [space] = v8.getHeapSpaceStatistics().filter((it) => it.space_name === 'old_space')
-  vi.stubEnv('NODE_OPTIONS', '--max-old-space-size=100')
+  const statistics = v8.getHeapStatistics()
+  const flags = [...process.execArgv, '--max-old-space-size=100']
   const spies = [
+    vi.spyOn(process, 'execArgv', 'get').mockReturnValue(flags),
+    vi
+      .spyOn(v8, 'getHeapStatistics')
+      .mockImplementation(() => ({ ...statistics, external_memory: buffers() * MIB })),
     vi
       .spyOn(v8, 'getHeapSpaceStatistics')
       .mockImplementation(() => [{ ...space!, space_used_size: alive() * MIB }]),
     vi.spyOn(vm, 'measureMemory').mockImplementation(() => setImmediate({} as never)),
   ]
-  onTestFinished(() => (vi.unstubAllEnvs(), spies.forEach((spy) => spy.mockRestore())))
+  onTestFinished(() => spies.forEach((spy) => spy.mockRestore()))
 }

@@ -15,6 +15,13 @@ const mayBeLong = ({ log, config }: State): boolean =>
   log.lastIndex - log.base.index >= config.snapshotEntries ||
   bytesAfter(log, 0) + BATCH_BYTES * log.length >= config.snapshotBytes
 
+/** Does the log take the memory that this server lacks? A caller who has set the thresholds may need all of it. */
+export function isLogInTheWay({ rooms, config, log, snapshots, appliedIndex }: State): boolean {
+  if (rooms.length === 0 || config.isSnapshotProportional !== true) return false
+  const maxLog = rooms.find(({ server }) => server === config.id)?.maxLog ?? Infinity
+  return bytesAfter(log, snapshots.latest?.index ?? 0) - bytesAfter(log, appliedIndex) >= maxLog
+}
+
 /** A start replays for about this long at most, unless the state is large. */
 const REPLAY_MS = 1_000
 

@@ -4,6 +4,7 @@ import {
   defer,
   first,
   map,
+  of,
   race,
   startWith,
   takeUntil,
@@ -13,13 +14,15 @@ import {
 import type { Observable, SchedulerLike } from 'rxjs'
 import { NoSpace, Stopped } from '../../../lib/protocol/errors.ts'
 import { answersStaleReads } from '../../../lib/protocol/additions/health/readiness.ts'
+import { heededRooms } from '../../../lib/protocol/additions/health/heededRooms.ts'
 import { roomsOfVoters } from '../../../lib/protocol/additions/health/room.ts'
 import { isVoter, type State } from '../../../lib/protocol/state.ts'
 import type { Millis, Room } from '../../../lib/protocol/types.ts'
 import { isStateless } from '../../../lib/protocol/additions/cluster/witnesses.ts'
 import type { DataOfMachine } from '../../memory/dataOfMachine.ts'
 import { LearnedCost } from '../../memory/learnedCost.ts'
-import { LAST, type MemoryWatch } from '../../memory/memoryWatch.ts'
+import { LAST, type MemoryWatch, type Reading } from '../../memory/memoryWatch.ts'
+import { roomOf, TIGHT_BYTES } from '../../memory/reportMemory.ts'
 import { whyRefused } from '../../memory/wording.ts'
 
 export interface SpaceContext {
@@ -30,7 +33,7 @@ export interface SpaceContext {
     readonly hasCommands: boolean
     readonly failure?: ErrorOptions | undefined
   }
-  readonly settings: { readonly scheduler: SchedulerLike }
+  readonly settings: { readonly scheduler: SchedulerLike; readonly refuseWhenFull?: boolean }
   readonly memory: {
     readonly data: Pick<DataOfMachine, 'declares' | 'declaredBy' | 'addedBy' | 'ownLimit'>
     readonly watch: Watch | undefined
@@ -51,7 +54,7 @@ const NEARLY_FULL = { bytes: 16 * LEAST_CREDIT, wait: 5000 }
 const creditOf = (room: number): number => Math.max(LEAST_CREDIT, SHARE_OF_ROOM * room)
 
 /**
- * The gate's last check. It refuses what adds data while a voter is full. And it lets only a share of the room pass
+ * The gate's last check. It refuses what adds data while a voter is full whose report counts. And it lets only a share of the room pass
  * between two measurements, because a command that is in the log must run on every server, and at every restart.
  */
 export class SpaceCheck {
@@ -79,11 +82,17 @@ export class SpaceCheck {
       throw this.#refusal(full.server, full.shortage!)
     }
     if (watch === undefined) return undefined
-    const room = rooms.reduce((least, it) => Math.min(least, it.free), watch.latest.room)
-    const learned = declared > 0 ? this.#declared.each(watch.latest, creditOf(room)) : 0
-    const cost = Math.max(bytes, learned, watch.latest.perEntry)
+    // Then its own figures say nothing about the others, which would report less room than this.
+    const isSpared =
+      watch.latest.isOwn && !rooms.some(({ server }) => server === dispatcher.state.config.id)
+    const own = isSpared
+      ? { room: Math.max(TIGHT_BYTES, watch.latest.room), perEntry: 0 }
+      : watch.latest
+    const room = rooms.reduce((least, it) => Math.min(least, it.free), own.room)
+    const learned = declared > 0 && !isSpared ? this.#declared.each(own, creditOf(room)) : 0
+    const cost = Math.max(bytes, learned, own.perEntry)
     if (!this.#isMeasured && this.#charged + cost > creditOf(room))
-      return this.#unlessStopped(this.#measure(watch, bytes))
+      return this.#unlessStopped(this.#measure(isSpared ? undefined : watch, bytes))
     this.#isMeasured = false
     this.#charged += cost
     if (declared > 0) this.#declared.count()
@@ -98,14 +107,19 @@ export class SpaceCheck {
   #rooms(): readonly Room[] {
     const { dispatcher, memory, settings } = this.context
     const { state } = dispatcher
-    const rooms = state.rooms.length === 0 ? NONE : roomsOfVoters(state, settings.scheduler.now())
+    const { id } = state.config
     const own = memory.watch?.latest
-    const shortage = own?.isFull === true ? own.kind : state.isFull && 'reported'
-    if (!shortage || !isVoter(state, state.config.id) || isStateless(state)) return rooms
-    return [
-      { server: state.config.id, free: own?.room ?? Infinity, applied: 0, shortage },
-      ...rooms,
-    ]
+    const hasNews = state.isFull || own?.isFull === true || own?.isOwn === true
+    if (state.rooms.length === 0 && !hasNews) return NONE
+    const others = roomsOfVoters(state, settings.scheduler.now()).filter(
+      ({ server, shortage }) =>
+        server !== id && (settings.refuseWhenFull !== false || shortage === 'reported'),
+    )
+    const counts = hasNews && isVoter(state, id) && !isStateless(state)
+    return heededRooms(
+      state.members,
+      counts ? [{ ...roomOf(own, state.isFull), server: id }, ...others] : others,
+    )
   }
 
   #unlessStopped(signal$: Observable<unknown>): Observable<unknown> {
@@ -116,20 +130,22 @@ export class SpaceCheck {
     )
   }
 
-  #measure(watch: Watch, bytes: number): Observable<unknown> {
-    const { dispatcher } = this.context
+  #measure(watch: Watch | undefined, bytes: number): Observable<unknown> {
     return this.#settled().pipe(
       concatMap(() => this.#peersMeasured()),
-      concatMap(() => watch.measure(bytes)),
-      map((reading) => {
-        const { used, size, kind } = reading
-        this.#declared.learn(reading)
-        if (bytes > LEAST_CREDIT && used + bytes > LAST * size)
-          throw this.#refusal(dispatcher.state.config.id, kind, bytes)
+      concatMap(() => watch?.measure(bytes).pipe(map((it) => this.#heed(it, bytes))) ?? of(0)),
+      map(() => {
         this.#charged = 0
         this.#isMeasured = true
       }),
     )
+  }
+
+  #heed(reading: Reading, bytes: number): void {
+    const { used, reserve, size, kind } = reading
+    this.#declared.learn(reading)
+    if (bytes > LEAST_CREDIT && used + reserve + bytes > LAST * size)
+      throw this.#refusal(this.context.dispatcher.state.config.id, kind, bytes)
   }
 
   /** Emits once the commands that have passed are applied. Callers get their results after the step, hence the delay. */

@@ -1,7 +1,7 @@
 import v8 from 'node:v8'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { cgroupLimit } from '../../../lib/support/cgroups.ts'
-import { containerBytes, heapBytes, oldSpace } from '../../../lib/support/memory.ts'
+import { containerBytes, heapBytes, heapLimit, oldSpace } from '../../../lib/support/memory.ts'
 
 const MIB = 2 ** 20
 
@@ -16,9 +16,8 @@ it.each([
   vi.spyOn(v8, 'getHeapStatistics').mockReturnValue(statistics)
   vi.spyOn(process, 'constrainedMemory').mockReturnValue(container * MIB)
   vi.spyOn(process, 'versions', 'get').mockReturnValue({ ...process.versions, node: '20', bun })
-  vi.spyOn(process, 'execArgv', 'get').mockReturnValue([])
-  vi.stubEnv('NODE_OPTIONS', flags)
-  onTestFinished(() => void (vi.restoreAllMocks(), vi.unstubAllEnvs()))
+  vi.spyOn(process, 'execArgv', 'get').mockReturnValue([flags])
+  onTestFinished(() => void vi.restoreAllMocks())
   // The cgroups of the host that runs this test count too.
   expect(heapBytes() / MIB).toBe(Math.min(expected, containerBytes() / 2 / MIB))
   if (container > 0) expect(containerBytes() / MIB).toBe(container)
@@ -36,6 +35,25 @@ it.each([
 ])('the old space with %s', (_, major, whole, flags, expected) => {
   const facts = { major, flags, whole: whole * MIB, memory: 4_096 * MIB, ofThread: {} }
   expect(oldSpace(facts) / MIB).toBe(expected)
+})
+
+it.each([
+  ['a size that V8 has read', 304, '--max-old-space-size=256', 256],
+  ['a lower size that came too late', 4_144, '--max-old-space-size=256', 4_096],
+  ['a higher size that came too late', 524, '--max-old-space-size=1024', 512],
+  ['a young size that V8 has read', 4_480, '--max-semi-space-size=128', 4_096],
+  ['a young size that came too late', 262, '--max-semi-space-size=128', 256],
+  ['both sizes', 448, '--max-old-space-size=256 --max-semi-space-size=50', 256],
+])('the old space with %s, in a variable that may have changed', (_, whole, doubtful, expected) => {
+  const facts = { major: 20, flags: '', whole: whole * MIB, memory: 4_096 * MIB, ofThread: {} }
+  expect(oldSpace({ ...facts, doubtful }) / MIB).toBe(expected)
+})
+
+it('a variable that the program sets does not change the limit of its heap', () => {
+  const limit = heapLimit()
+  vi.stubEnv('NODE_OPTIONS', '--max-old-space-size=64')
+  onTestFinished(() => void vi.unstubAllEnvs())
+  expect(heapLimit()).toBe(limit)
 })
 
 it.each([

@@ -13,6 +13,7 @@ interface Moment {
   readonly buffers?: number
   /** The node's own data. */
   readonly held?: number
+  readonly reserve?: number
   readonly applied?: number | undefined
 }
 
@@ -40,6 +41,8 @@ function watching(at: (second: number) => Moment, canRefuse = true) {
   const watch = new MemoryWatch(gauge, {
     applied: () => now().applied,
     held: () => (now().held ?? 0) * MIB,
+    hasApplication: true,
+    reserve: () => (now().reserve ?? 0) * MIB,
     canRefuse: () => canRefuse,
   })
   const readings: (Reading & { readonly second: number })[] = []
@@ -142,6 +145,21 @@ it('measurements without a pause leave the program most of its time', async () =
   asking.unsubscribe()
   expect(collections.eager).toBeGreaterThan(5)
   expect(50 * collections.eager).toBeLessThan(600)
+})
+
+it('the room for a snapshot lowers the limit, and does not count as used', async () => {
+  const { watch, pass } = watching(() => ({ alive: 60, reserve: 35, held: 50 }))
+  await pass(1)
+  expect(watch.latest).toMatchObject({ used: 60 * MIB, limit: 55 * MIB, isFull: true })
+})
+
+it('a peak that has passed adds nothing to the cost of an entry', async () => {
+  const at = (s: number) => ({ alive: s > 2 && s < 30 ? 80 : 5, applied: s < 1 ? 0 : 1 })
+  const { watch, pass } = watching(at)
+  await pass(29)
+  expect(watch.latest.perEntry).toBe(75 * MIB)
+  await pass(3)
+  expect(watch.latest).toMatchObject({ perEntry: 0, isHigh: false, room: 85 * MIB })
 })
 
 it('a watch leaves no timer behind', async () => {

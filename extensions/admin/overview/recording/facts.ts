@@ -92,7 +92,7 @@ export function watchFacts(
         level: status.level ?? null,
         seal: status.seal ?? null,
         whyNoLeader: whyLeaderless(status, (id) => isReachable(node.tools.peer(id))) ?? null,
-        full: shortageOf(step, limits),
+        full: shortageOf(step, limits, status.full.includes(node.id)),
         peers: listed.flatMap(({ id }) =>
           id === node.id || !step ? [] : peers.factsOf(id, step, latest),
         ),
@@ -114,11 +114,16 @@ const SHORTAGES = {
   flag: '--max-memory',
 } as const
 
-function shortageOf(step: Step | undefined, limits: FactSources['limits']): Shortage | null {
+/** Full memory counts only if the cluster refuses data because of it. */
+function shortageOf(
+  step: Step | undefined,
+  limits: FactSources['limits'],
+  isListed: boolean,
+): Shortage | null {
   if (step?.state.disk.isFull) return 'disk'
   const { memory, disk } = limits.usage()
   if (disk?.isFull) return '--max-disk'
-  if (memory.isFull) return SHORTAGES[memory.kind ?? 'container']
+  if (memory.isFull && isListed) return SHORTAGES[memory.kind ?? 'container']
   const own = step?.state.rooms.find(({ server }) => server === step.state.config.id)
   return own?.shortage === 'reported' ? 'full$' : null
 }

@@ -5,7 +5,7 @@ import { update, type Turn } from '../../turn.ts'
 import type { Millis, NodeId, Room } from '../../types.ts'
 import { isStateless } from '../cluster/witnesses.ts'
 
-// A server that is short of memory tells all others, because each has its own gate. No rule of the log reads this.
+// A server that is short of memory tells all others, because each has its own gate. No result depends on this.
 
 /** A server repeats its report well within this time, so only its silence ends it. */
 export const ROOM_LIFETIME: Millis = 3000
@@ -21,9 +21,8 @@ export function reportRoom(turn: Turn, room: Omit<Room, 'server'>): Turn {
 export function noteRoom(turn: Turn, from: NodeId, room: Room): Turn {
   const { config, role } = turn.state
   if (room.server === config.id || !isVoter(turn.state, room.server)) return turn
-  const { server, free, applied, shortage } = room
-  const kept = keep(turn, { server, free, applied, shortage })
-  return role.type === 'leader' && from === server ? tellOthers(kept, room) : kept
+  const kept = keep(turn, forOthers(room))
+  return role.type === 'leader' && from === room.server ? tellOthers(kept, room) : kept
 }
 
 function keep(turn: Turn, room: Room): Turn {
@@ -31,13 +30,21 @@ function keep(turn: Turn, room: Room): Turn {
   return update(turn, { rooms: [...others, { ...room, until: turn.at + ROOM_LIFETIME }] })
 }
 
-const tellOthers = (turn: Turn, { server, free, applied, shortage }: Room): Turn =>
+const forOthers = ({ server, free, applied, shortage, isOwn }: Room): Room => ({
+  server,
+  free,
+  applied,
+  shortage,
+  ...(isOwn === true && { isOwn }),
+})
+
+const tellOthers = (turn: Turn, room: Room): Turn =>
   serversOf(turn.state.members)
-    .filter((id) => id !== turn.state.config.id && id !== server)
-    .reduce(
-      (told, id) => sendNote(told, id, { type: 'room', server, free, applied, shortage }),
-      turn,
-    )
+    .filter((id) => id !== turn.state.config.id && id !== room.server)
+    .reduce((told, id) => sendNote(told, id, { type: 'room', ...forOthers(room) }), turn)
+
+export const isFullOfOwnData = ({ rooms }: State, id: NodeId): boolean =>
+  rooms.some(({ server, shortage, isOwn }) => server === id && shortage !== undefined && isOwn)
 
 /** The oldest report is the first. */
 export function forgetOldRooms(turn: Turn): Turn {

@@ -1,0 +1,132 @@
+import {
+  catchError,
+  connect,
+  EMPTY,
+  exhaustMap,
+  filter,
+  ignoreElements,
+  interval,
+  map,
+  merge,
+  startWith,
+  takeWhile,
+  tap,
+} from 'rxjs'
+import type { MonoTypeOperatorFunction, SchedulerLike } from 'rxjs'
+import type { Index } from '../../lib/protocol/types.ts'
+import { declaredUses } from '../../lib/support/memoryUses.ts'
+import { count, type Count } from './count.ts'
+import { MOSTLY } from './mark.ts'
+import type { Reading } from './memoryWatch.ts'
+import { sumOf } from './stateUses.ts'
+
+/** What a state takes. */
+export interface Census {
+  /** What a snapshot encodes in one piece. Tables, and machines with `snapshot`, have small pieces. */
+  readonly whole: Count
+  /** Counted only near the limit, and only as far as it shows whose memory this is. */
+  readonly bytes: number | undefined
+}
+
+interface Counted {
+  readonly machine: object
+  readonly state: () => unknown
+  /** `undefined` during a restore, which must be able to drop the old state. */
+  readonly applied: () => Index | undefined
+  readonly heapLimit: number
+}
+
+/** Below this share of the heap, every state has room for its snapshot. */
+const SAFE_SHARE = 1 / 3
+/** A census holds until the memory has changed by this share. */
+const STEP = 1 / 100
+const SLICE_MS = 5
+/** The next census waits for so many times the work of the last. */
+const REST = 20
+
+/** The encoder remembers each object of a piece, in a set that may just have doubled. */
+const OBJECT_BYTES = 100
+/** Its buffers grow, and are copied. */
+const COPIES = 4
+/** A shorter log frees too little to end the refusals. */
+const LEAST_LOG = 1 / 32
+
+/** The heap that a snapshot needs beside the state. */
+export const reserveOf = (census: Census | undefined): number =>
+  OBJECT_BYTES * (census?.whole.objects ?? 0)
+
+/** A log that takes more of the container than is left should give way to a snapshot, if that fits. */
+export function logLimit(census: Census | undefined, reading: Reading): number | undefined {
+  const { kind, isHigh, used, size, room } = reading
+  const fits =
+    census !== undefined && COPIES * census.whole.bytes < Math.max(LEAST_LOG * size, size - used)
+  return kind === 'container' && isHigh && fits ? Math.max(LEAST_LOG * size, room) : undefined
+}
+
+/** Counts the state in slices, whenever that could change a decision. A small heap or an idle server needs none. */
+export function takeCensus(
+  of: Counted,
+  scheduler: SchedulerLike,
+  keep: (census: Census) => void,
+): MonoTypeOperatorFunction<Reading> {
+  let last = { used: 0, applied: -1, isNear: false, dueAt: 0 }
+  const isNear = ({ isHigh, room }: Reading): boolean => isHigh || room <= 0
+  const isDue = (reading: Reading): boolean => {
+    if (of.applied() === undefined) return false
+    if (isNear(reading) && !last.isNear) return scheduler.now() >= last.dueAt
+    if (!isNear(reading) && reading.heap + reading.reserve < SAFE_SHARE * of.heapLimit) return false
+    const hasChanged = Math.abs(reading.used - last.used) >= STEP * reading.size
+    return hasChanged && of.applied() !== last.applied && scheduler.now() >= last.dueAt
+  }
+  const census$ = (reading: Reading) => {
+    const [{ used, size }, applied] = [reading, of.applied()!]
+    const steps = census(of.machine, of.state(), size, isNear(reading))
+    let work = 0
+    const slice = () => {
+      const start = scheduler.now()
+      let step = steps.next()
+      while (step.done !== true && scheduler.now() < start + SLICE_MS) step = steps.next()
+      work += scheduler.now() - start
+      last = { used, applied, isNear: isNear(reading), dueAt: start + REST * work }
+      return step.value
+    }
+    return interval(SLICE_MS, scheduler).pipe(
+      startWith(0),
+      takeWhile(() => of.applied() !== undefined),
+      map(slice),
+      takeWhile((result) => result === undefined, true),
+      filter((result) => result !== undefined),
+      // A proxy in the state has thrown.
+      catchError(() => EMPTY),
+    )
+  }
+  return connect((reading$) =>
+    merge(reading$.pipe(filter(isDue), exhaustMap(census$), tap(keep), ignoreElements()), reading$),
+  )
+}
+
+export function* census(
+  machine: object,
+  state: unknown,
+  size: number,
+  isNear: boolean,
+): Generator<void, Census> {
+  const whole = yield* count(wholeStates(machine, state), 2 * size, false)
+  if (!isNear) return { whole, bytes: undefined }
+  const declared = declaredUses(machine, state)
+  return {
+    whole,
+    bytes: (declared ? sumOf(declared) : yield* count(state, MOSTLY * size, true)).bytes,
+  }
+}
+
+interface Whole {
+  readonly parts?: Readonly<Record<string, object>>
+  readonly snapshot?: unknown
+}
+
+function wholeStates({ parts, snapshot }: Whole, state: unknown): unknown[] {
+  if (parts === undefined || state === undefined) return snapshot ? [] : [state]
+  const states = state as Readonly<Record<string, unknown>>
+  return Object.keys(parts).flatMap((name) => wholeStates(parts[name]!, states[name]))
+}

@@ -1,0 +1,49 @@
+import { ownMemory } from '../../lib/codec/memory.ts'
+import { isTable } from '../../lib/protocol/support/tableMark.ts'
+import { isObject } from '../../lib/results/search.ts'
+import { declaredUses } from '../../lib/support/memoryUses.ts'
+import { containerOf } from './samples.ts'
+
+export interface Count {
+  readonly bytes: number
+  readonly objects: number
+}
+
+const VALUES_PER_STEP = 4096
+const MAX_DEPTH = 1000
+
+/** A list of all objects might not fit. So it has the latest ones, and those that are large with their parts. */
+const [RECENT_OBJECTS, LARGE_BYTES] = [16_384, 4096]
+
+/** Counts every value, until it has `enough` bytes. Yields between steps. A service gives its own account. */
+export function* count(root: unknown, enough: number, withTables: boolean): Generator<void, Count> {
+  const [recent, large] = [new Set<object>(), new Set<object>()]
+  const open = [{ value: {}, before: 0, parts: [root].values() as Iterator<unknown> }]
+  let [bytes, objects, values] = [0, 0, 0]
+  while (open.length > 0 && bytes < enough) {
+    if (++values % VALUES_PER_STEP === 0) yield
+    const next = open.at(-1)!.parts.next()
+    if (next.done === true) {
+      const { value, before } = open.pop()!
+      if (bytes - before > LARGE_BYTES) large.add(value)
+      continue
+    }
+    const { value } = next
+    const before = bytes
+    if (!isObject(value)) bytes += ownMemory(value)
+    else if (open.length < MAX_DEPTH && !recent.has(value) && !large.has(value)) {
+      if (recent.size === RECENT_OBJECTS) {
+        recent.clear()
+        for (const it of open) recent.add(it.value)
+      }
+      recent.add(value)
+      objects++
+      bytes += ownMemory(value)
+      const uses = declaredUses(value, value)
+      if (uses !== undefined) for (const use of withTables ? uses : []) bytes += use.bytes
+      else if (!ArrayBuffer.isView(value) && (withTables || !isTable(value)))
+        open.push({ value, before, parts: containerOf(value).parts() })
+    }
+  }
+  return { bytes, objects }
+}
