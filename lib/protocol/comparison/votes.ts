@@ -32,7 +32,9 @@ export function addAnswer(turn: Turn, from: NodeId, found: Findings): Turn {
   if (start?.conflicts === undefined) return turn
   const conflict = conflictWith(found)
   const conflicts = new Map(start.conflicts).set(from, conflict && SUBJECTS[conflict.kind])
-  return setReplay(turn, { start: { ...start, conflicts } })
+  const unansweredSince = new Map(start.unansweredSince)
+  unansweredSince.delete(from)
+  return setReplay(turn, { start: { ...start, conflicts, unansweredSince } })
 }
 
 /** The manifests of this server and of a peer at the same check. */

@@ -1,4 +1,4 @@
-import type { Index, NodeId, Position, Term } from '../../types.ts'
+import type { Index, Millis, NodeId, Position, Term } from '../../types.ts'
 import type { Manifest } from './manifest.ts'
 
 /** What a server knows while it checks its replay (`comparison/replay.ts`). */
@@ -38,6 +38,8 @@ export interface StartCheck {
   readonly after?: Index
   /** Once it has caught up: the voters that have answered since, and what running servers would find in their reports. */
   readonly conflicts?: ReadonlyMap<NodeId, string | undefined>
+  /** For each voter that owes an answer: when this server first asked for it. */
+  readonly unansweredSince?: ReadonlyMap<NodeId, Millis>
 }
 
 export interface Check {

@@ -1,7 +1,9 @@
 import { filter, noop, pipe, take } from 'rxjs'
-import { combine, defineMachine, defineUpgrade, type ReplayDiffers } from 'rxraft'
+import { combine, defineMachine, defineUpgrade, type ReplayDiffers, type Transport } from 'rxraft'
 import { Table } from 'rxraft/table'
 import { describe, expect, it } from 'vitest'
+import { isNote, readNote } from '../../../../lib/protocol/additions/notes/notes.ts'
+import type { Envelope } from '../../../../lib/protocol/messages.ts'
 import { Servers } from './servers.ts'
 
 type Names = ReadonlyMap<string, unknown>
@@ -46,6 +48,16 @@ const lastIndex = (servers: Servers): number => {
   return index
 }
 
+/** A transport that loses the requests for a check during the next `ms`. */
+function withoutChecks({ cluster }: Servers, id: string, ms: number): Transport {
+  const end = cluster.clock.now() + ms
+  const isCheck = ({ message }: Envelope) => isNote(message) && readNote(message)?.type === 'check'
+  return pipe(
+    filter((envelope: Envelope) => cluster.clock.now() > end || !isCheck(envelope)),
+    cluster.join(id),
+  )
+}
+
 describe('a start with another state than the voters have', () => {
   it('stops, names the field, and leaves the way back open', () => {
     const servers = used()
@@ -88,6 +100,12 @@ describe('a start with another state than the voters have', () => {
     expect(servers.outcome('c')).toBe('replay-failed')
     servers.start(first, 'c')
     expect([servers.outcome('c'), servers.state('c')]).toEqual(['ready', servers.state('a')])
+  })
+
+  it('stops if a voter keeps answering, and has its manifest only after 5 s', () => {
+    const servers = used(first, 'ab')
+    servers.start(changed, 'b', { transport: withoutChecks(servers, 'b', 5_000) }, 6_000)
+    expect(servers.outcome('b')).toBe('replay-differs')
   })
 
   it.each(['ab', 'abcde'])('stops among the voters %s', (members) => {
@@ -285,15 +303,28 @@ describe('a start with the same data', () => {
     expect(servers.outcome('c')).toBe('ready')
   })
 
+  it.each<[string, (cluster: Servers['cluster']) => void]>([
+    ['crashes', (cluster) => cluster.crash('a')],
+    ['stops', (cluster) => void cluster.node('a').stop()],
+    ['is cut off', (cluster) => cluster.partition([['a'], ['b', 'c']])],
+  ])('waits 2 s for the only other full voter, if that answers once and %s', (_, leave) => {
+    const servers = used(first, 'abc', { witnesses: ['c'] })
+    const { cluster } = servers
+    servers.start(first, 'b', { transport: withoutChecks(servers, 'b', 100) }, 100)
+    leave(cluster)
+    cluster.pass(4_000)
+    expect([servers.outcome('b'), servers.codes()]).toEqual(['ready', ['b replay-unconfirmed']])
+  })
+
   it('does not wait for the commands that wait for it, if it leads', () => {
     const servers = used(first, 'ab')
     const { cluster } = servers
     // Without the answers of the voter, the server leads before it asks for a check.
     let isHeard = false
-    const isNote = (it: object) => 'message' in it && (it.message as { term: number }).term === 0
+    const hasNote = (it: object) => 'message' in it && (it.message as { term: number }).term === 0
     const transport = pipe(
       cluster.join('a'),
-      filter((it) => isHeard || !isNote(it)),
+      filter((it) => isHeard || !hasNote(it)),
     )
     servers.start(first, 'a', { transport, maxUncommittedBytes: 1024 }, 1_000)
     servers.finish(cluster.node('b').transfer('a'))
