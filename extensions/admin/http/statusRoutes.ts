@@ -98,7 +98,7 @@ async function readiness({ node, contacts, isStopping }: StatusServices): Promis
   if (now.isReady === false)
     return unavailable(
       'behind',
-      'the disk is full or hangs, or the process lacks file descriptors: its log says which',
+      'the disk is full or hangs, or the process lacks file descriptors: its log says which. Otherwise a repair is under way',
     )
   if (isReady === false) return unavailable('waiting', 'this replica is joining or leaving')
   if (isStopping?.()) return unavailable('waiting', 'this server is stopping')

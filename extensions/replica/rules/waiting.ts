@@ -271,8 +271,8 @@ function forMembers(state: ReplicaState): Waiting | undefined {
   if (!view.isReady)
     return waiting(
       'catching-up',
-      'this replica cannot write: its disk is full or hangs, or it lacks file descriptors',
-      'Its log says which. Free space, check the disk, or raise `ulimit -n`',
+      'this replica cannot write: its disk is full or hangs, it lacks file descriptors, or a repair is under way',
+      'Wait for a repair to end. Otherwise its log says which: free space, check the disk, or raise `ulimit -n`',
     )
   if (saved.isNewcomer) {
     const { unsteady = [] } = latestLead(state) ?? {}

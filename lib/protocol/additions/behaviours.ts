@@ -50,6 +50,8 @@ const BEHAVIOURS = {
   commandLists: RELEASE_0_6,
   /** A server compares its state with those of the voters before it is ready. */
   startCheck: RELEASE_0_6,
+  /** A leader that cannot answer for long transfers its leadership. It came later, and ends only a stall of these checks or a repair. */
+  unreadyLeadersTransfer: RELEASE_0_6,
   /** Databases are compared after each copy, and once a day. */
   audits: RELEASE_0_6,
   /** A snapshot has the form and the hashes of its state. They make it longer. */

@@ -30,6 +30,7 @@ import {
 } from './repair.ts'
 import { addDoubts, checkReplay, compareHash } from './replay.ts'
 import { addCheck, awaitCheck, checkStart } from './startCheck.ts'
+import { transferIfUnready } from './unreadyLeader.ts'
 
 export { askBeforeBootstrap, askForVersions } from './compare.ts'
 export { handleFingerprint, sendFingerprint } from './fingerprints.ts'
@@ -43,7 +44,8 @@ export const afterRestart = (turn: Turn, event: LoadedEvent): Turn =>
 export const beforeRules = (turn: Turn): Turn =>
   continueAudit(checkStart(checkReplay(continueRepair(findSource(turn)))))
 
-export const afterRules = (turn: Turn): Turn => keepEvidence(exchangeLists(compareIfDue(turn)))
+export const afterRules = (turn: Turn): Turn =>
+  keepEvidence(exchangeLists(transferIfUnready(compareIfDue(turn))))
 
 /** The state machine has restored a whole snapshot. */
 export const afterRestore = (

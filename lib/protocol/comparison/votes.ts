@@ -1,5 +1,5 @@
 import { allows } from '../additions/levels/levels.ts'
-import { isCaughtUp } from '../additions/health/readiness.ts'
+import { canAnswer } from '../additions/health/readiness.ts'
 import { lacksSpace, leaderOf, type State } from '../state.ts'
 import { peerOf } from './peers.ts'
 import { conflictWith, type Difference, type Findings } from './state/comparison.ts'
@@ -24,7 +24,7 @@ import { setReplay } from './replay.ts'
 export function isServing(state: State, check: Index = Infinity): boolean {
   const hasMissed =
     state.appliedIndex >= check && !state.comparison.checks.some(({ index }) => index === check)
-  return isCaughtUp(state) && !lacksSpace(state) && !hasMissed
+  return canAnswer(state) && !lacksSpace(state) && !hasMissed
 }
 
 export function addAnswer(turn: Turn, from: NodeId, found: Findings): Turn {

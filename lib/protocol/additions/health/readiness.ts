@@ -1,7 +1,8 @@
 /** When a server that has started may show its state, and when calls work on it. */
 import { RaftError } from '../../errors.ts'
-import { awaitsCheck, differs, holdsReads } from '../../holds.ts'
+import { awaitsCheck, differs, holdsReads, isUnderRepair } from '../../holds.ts'
 import { findConflictByTerm, termAt } from '../../log.ts'
+import { priorityOf } from '../../members.ts'
 import { leaderOf, type State } from '../../state.ts'
 import { reply, update, type Turn } from '../../turn.ts'
 import type { Index, NodeId, Position } from '../../types.ts'
@@ -94,9 +95,19 @@ export const isCaughtUp = (state: State): boolean =>
 export const answersStaleReads = (state: State): boolean =>
   state.catchUp === 'done' && !holdsReads(state)
 
+/** Whether this server's state is fit for its callers, and follows the log. */
+export const canAnswer = (state: State): boolean => isCaughtUp(state) && !isUnderRepair(state)
+
+/** Would its priority give this follower a leadership that it cannot use? A start that takes no time needs no message. */
+export const declinesLeadership = ({ state, at }: Turn, leader: NodeId): boolean =>
+  priorityOf(state.members, state.config.id) > priorityOf(state.members, leader) &&
+  at - state.disk.loadedAt >= state.config.electionTimeoutMax &&
+  !canAnswer(state) &&
+  uses(state.config, 'unreadyLeadersTransfer')
+
 /** Whether calls work on this server. `node.ready()`, `status.isReady`, `isReady$` and `/readyz` all follow from it. */
 export const isReady = (state: State): boolean =>
   leaderOf(state) !== undefined &&
   !isLeftBehind(state) &&
   state.disk.machineLacks === undefined &&
-  (isCaughtUp(state) || (state.snapshots.restoring === undefined && isStateless(state)))
+  (canAnswer(state) || (state.snapshots.restoring === undefined && isStateless(state)))

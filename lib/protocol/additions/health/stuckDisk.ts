@@ -1,6 +1,6 @@
 import { uses } from '../behaviours.ts'
 import { sendNote, type Missed, type Stuck } from '../notes/notes.ts'
-import { patchProgress } from '../../progress.ts'
+import { patchProgress, type Progress } from '../../progress.ts'
 import {
   isStalled,
   patchLeader,
@@ -22,12 +22,12 @@ const savedIndex = ({ pendingSaves, log }: State): Index => pendingSaves[0]?.aft
 /** Has the cluster committed entries that this server's stuck disk could not take, and still lacks? */
 export const isLeftBehind = (state: State): boolean => savedIndex(state) < state.disk.missedCommit
 
-/** Runs for each heartbeat. A machine that waits counts too: this server should not lead. */
-export function reportIfStuck(turn: Turn, leader: NodeId, round: number): Turn {
+/** Runs for each heartbeat. A machine that waits counts too, and so does `declines`: this server should not lead. */
+export function reportIfStuck(turn: Turn, leader: NodeId, round: number, declines: boolean): Turn {
   const { state, at } = turn
-  const isStuck =
+  const isDiskStuck =
     uses(state.config, 'stuckDiskReports') && (state.disk.isFull || isStalled(state, at))
-  if (!isStuck && state.disk.machineLacks === undefined) return turn
+  if (!isDiskStuck && state.disk.machineLacks === undefined && !declines) return turn
   return sendNote(turn, leader, {
     type: 'stuck',
     term: state.term,
@@ -45,6 +45,10 @@ export function noteStuck(turn: Turn, from: NodeId, { term, round, saved }: Stuc
   const noted = update(turn, { role: patchLeader(role, { progress }) })
   return saved < commitIndex ? sendNote(noted, from, { type: 'missed', commitIndex }) : noted
 }
+
+/** Has this follower said so at the last heartbeat that it has answered? */
+export const isStuck = ({ stuck, round }: Progress): boolean =>
+  stuck !== undefined && stuck.round >= round
 
 export const noteMissed = (turn: Turn, { commitIndex }: Missed): Turn =>
   commitIndex > turn.state.disk.missedCommit

@@ -37,7 +37,7 @@ export interface Report {
   /** During the sender's replay: how far `outcomes` go, and what its bookmark says. */
   readonly replay?: { readonly lastRun: Index; readonly past: Past | undefined } | undefined
   readonly level: number
-  /** The sender has caught up, and can take a manifest. */
+  /** The sender answers its callers, and can take a manifest. */
   readonly isServing: boolean
   readonly manifest?: Check | undefined
   /** The entry at which the sender last took the state of another server. */

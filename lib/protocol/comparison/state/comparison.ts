@@ -48,7 +48,16 @@ export interface Comparison {
   readonly sealed?: { readonly term: Term; readonly level: number }
 }
 
-const POLLS = ['running', 'doubts', 'start', 'audit', 'barrier', 'lists', 'repair'] as const
+const POLLS = [
+  'running',
+  'doubts',
+  'start',
+  'audit',
+  'barrier',
+  'lists',
+  'repair',
+  'unready',
+] as const
 
 /** A request that is repeated until it has its answers (`comparison/poll.ts`). */
 export interface Poll {
