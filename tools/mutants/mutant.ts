@@ -34,6 +34,8 @@ export interface Setting {
   readonly application?: boolean
   /** Whether the servers have slow and throwing subscribers. */
   readonly subscribers?: boolean
+  /** Whether servers lose their disks and stay away. */
+  readonly outages?: boolean
   /** Whether all features are on at once. Such a run reads only `nodes`, `seconds` and `preset`. */
   readonly everything?: boolean
   /** Changes the preset of the three above, so that more of its seeds meet the defect. */

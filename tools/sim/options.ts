@@ -19,6 +19,7 @@ npm run sim -- --everything                             all features at once: th
 npm run sim -- --protocol [--nodes 5] [--seconds 30]    long runs of Raft alone
 npm run sim -- --application [--nodes 3] [--seconds 1]  short runs of changing code
 npm run sim -- --subscribers [--nodes 3] [--seconds 1]  short runs of projections and consumers
+npm run sim -- --outages [--nodes 3] [--seconds 1]      short runs of lost disks, repairs and absent servers
 npm run sim -- --durable [--nodes 3] [--seconds 1]      short runs of durable machines`
 
 /** Reads the command line. Throws for invalid options. */
@@ -36,6 +37,7 @@ export function parseOptions(args: readonly string[]): Options {
       durable: { type: 'boolean', default: false },
       application: { type: 'boolean', default: false },
       subscribers: { type: 'boolean', default: false },
+      outages: { type: 'boolean', default: false },
       jobs: { type: 'string', default: String(availableParallelism()) },
       json: { type: 'boolean', default: false },
     },

@@ -24,6 +24,7 @@ export const profiles = {
   durable: { ...short, simulate: (run) => simulate({ ...durableOptions, ...run }) },
   application: { ...short, simulate: (run) => simulateApplication(presets.application, run) },
   subscribers: { ...short, simulate: (run) => simulateApplication(presets.subscribers, run) },
+  outages: { ...short, simulate: (run) => simulateApplication(presets.outages, run) },
 } as const satisfies Record<string, Profile>
 
 export type ProfileName = keyof typeof profiles

@@ -7,6 +7,7 @@ import { messageOf } from '../recorder.ts'
 import { reportOf, type Report } from '../report.ts'
 import { ClusterRun, type Actor } from './clusterRun.ts'
 import { copyHandled, type Handled } from './consumers.ts'
+import { checkOutages } from './outages.ts'
 import type { Preset } from './presets.ts'
 import { checkQuietCluster } from './quietCluster.ts'
 import { Stage, Violated, type Script } from './stage.ts'
@@ -73,6 +74,7 @@ export class ApplicationRun {
       given?.map((fault) => ({ ...fault, at: fault.at - start })) ??
       chaosSchedule(cluster.options.seed, limits)
     yield* run.runWithFaults(faults, guests)
+    if (run.stage.has('outages')) yield* checkOutages(run)
     yield* checkQuietCluster(run)
   }
 

@@ -7,6 +7,7 @@ import { Injector } from '../faults/injector.ts'
 import { AdminWorkload } from '../members/adminWorkload.ts'
 import { Callers } from './callers.ts'
 import { Consumers, type Handled } from './consumers.ts'
+import { Losses } from './losses.ts'
 import { Operator } from './operator.ts'
 import { OrderlyStops } from './orderlyStops.ts'
 import type { Script, Stage } from './stage.ts'
@@ -27,8 +28,11 @@ export class ClusterRun {
   readonly callers: Callers
   readonly subscribers: Subscribers | undefined
   readonly consumers: Consumers | undefined
+  readonly losses: Losses | undefined
   readonly stops: OrderlyStops
   readonly operator: Operator
+  /** From when the cluster has begun. */
+  admin: AdminWorkload | undefined
 
   constructor(
     readonly stage: Stage,
@@ -38,6 +42,7 @@ export class ClusterRun {
     this.callers = new Callers(stage, this.states)
     if (stage.has('subscribers')) this.subscribers = new Subscribers(stage, this.states)
     if (stage.has('consumers')) this.consumers = new Consumers(stage, this.states, handled)
+    if (stage.has('outages')) this.losses = new Losses(stage, this.states, () => this.admin)
     new Replays(stage)
     this.stops = new OrderlyStops(stage)
     this.operator = new Operator(stage, this.states, this.stops)
@@ -45,7 +50,7 @@ export class ClusterRun {
 
   /** Starts the cluster, and runs it until its faults have ended. */
   *runWithFaults(faults: readonly FaultEvent[], guests: readonly Actor[]): Script {
-    const { stage, callers, consumers, operator } = this
+    const { stage, callers, consumers, operator, losses } = this
     const { cluster, recorder, end } = stage
     const injector = new Injector(cluster, recorder)
     cluster.clock.limit(EVENTS + EVENTS_PER_MS * end)
@@ -54,8 +59,14 @@ export class ClusterRun {
     const hasBegun = (): boolean => consumers?.haveBegun ?? stage.model.last > stage.model.base
     while (stage.hasFaults && !hasBegun()) yield* stage.runUntil(stage.now + POLL_MS)
     if (stage.has('administration'))
-      new AdminWorkload(cluster, recorder, new DeadlineMonitor(noop), end, ADMINISTRATION)
-    for (const actor of [callers, consumers, operator, ...guests]) actor?.start()
+      this.admin = new AdminWorkload(
+        cluster,
+        recorder,
+        new DeadlineMonitor(noop),
+        end,
+        ADMINISTRATION,
+      )
+    for (const actor of [callers, consumers, operator, losses, ...guests]) actor?.start()
     yield* stage.runUntil(end)
     injection.unsubscribe()
     injector.heal()

@@ -24,6 +24,8 @@ export type Feature =
   | 'lateRestarts'
   /** Deploys bring bugs that throw or change results, and are rolled back. Servers also stop in order. */
   | 'bugs'
+  /** Servers lose their disks or databases. After the faults some stay away, and a sound majority must serve. */
+  | 'outages'
 
 /** The longest pause between two acts of the operator, in virtual ms. All but the first two need the feature `bugs`. */
 export const PAUSES = {
@@ -45,6 +47,8 @@ export interface Preset {
   /** The range of the option of that name. */
   readonly snapshotEntries: readonly [number, number]
   readonly pauses?: Partial<typeof PAUSES>
+  /** The share of the runs that have a witness, with the feature `witnesses`. Default: 0.15. */
+  readonly witnessShare?: number
   readonly tables?: Tables
   /** Whether databases answer and commit at once, and fail only if a script says so. */
   readonly hasCalmDatabases?: boolean
@@ -83,5 +87,14 @@ export const presets = {
     faults: { every: 400, longest: 300, early: 0 },
     pause: 160,
     snapshotEntries: [4, 20],
+  },
+  outages: {
+    features: ['witnesses', 'repairs', 'administration', 'outages'],
+    faults: { every: 400, longest: 300, early: 0 },
+    pause: 160,
+    snapshotEntries: [4, 60],
+    witnessShare: 0.5,
+    // A node without them has no check of its start, and keeps its leadership during a repair.
+    settings: { shortcuts: true },
   },
 } as const satisfies Record<string, Preset>

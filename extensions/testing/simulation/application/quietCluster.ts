@@ -13,6 +13,7 @@ const DETECTION_MS = 1_000
 /** What a cluster has to do once its faults have ended. */
 export function* checkQuietCluster(run: ClusterRun): Script {
   const { stage } = run
+  if (run.losses !== undefined) yield* run.losses.removeEmptied()
   yield* regainDatabases(stage)
   yield* catchUp(stage)
   yield* removeBroken(stage)

@@ -1,6 +1,7 @@
 import { Subject, type Observable } from 'rxjs'
 import { NEWEST_RELEASE } from '../../../../lib/protocol/additions/behaviours.ts'
 import {
+  DiskLost,
   MachineFailed,
   ReplayDiffers,
   ReplayFailed,
@@ -103,15 +104,20 @@ export class Stage {
       membership,
       [this.#watch, ...protocolCheckers(base)],
       trace,
-      { differences: true, isError: isOfDeploy },
+      {
+        differences: true,
+        isError: (error) => isOfDeploy(error) || (this.has('outages') && error instanceof DiskLost),
+      },
     )
-    const hasWitness = this.has('witnesses') && members.length > 2 && this.chance.is(0.15)
+    const { witnessShare = 0.15 } = world.preset
+    const hasWitness = this.has('witnesses') && members.length > 2 && this.chance.is(witnessShare)
+    const isSpareWitness = hasWitness && this.has('outages') && this.chance.is(0.3)
     this.cluster = new SimulatedCluster(
       {
         seed,
         initialMembers: members,
         spares: [LEARNER, SPARE],
-        witnesses: new Set(hasWitness ? members.slice(-1) : []),
+        witnesses: new Set(hasWitness ? [members.at(-1)!, ...(isSpareWitness ? [SPARE] : [])] : []),
         configure: (given) => ({
           ...given,
           ...this.settings,
@@ -227,8 +233,8 @@ export class Stage {
   }
 
   /** Advances the time until nothing is missing. It is a violation if that takes too long. */
-  *until(checker: string, missing: () => string | undefined): Script {
-    const deadline = this.now + LIVENESS_MS
+  *until(checker: string, missing: () => string | undefined, within = LIVENESS_MS): Script {
+    const deadline = this.now + within
     for (let what = missing(); what !== undefined; what = missing()) {
       this.demand(this.now < deadline, checker, () => what)
       yield* this.runUntil(this.now + 4 * STRETCH_MS)

@@ -54,7 +54,7 @@ export class AdminWorkload {
     this.#invalidChance = new Prng(cluster.options.seed, 'refused plans')
     const drawn = (): Millis => 300 * 33 ** this.#chance.next()
     const { changes = drawn(), transfers = drawn() } = administration
-    this.#repeat(changes, () => this.#change())
+    this.#repeat(changes, () => this.changeAtRandom())
     this.#repeat(transfers, () => this.transfer(this.#randomVoter(), () => undefined))
   }
 
@@ -125,7 +125,8 @@ export class AdminWorkload {
     )
   }
 
-  #change(): void {
+  /** Requests a change that the cluster survives, or none. */
+  changeAtRandom(): void {
     const { members } = this.cluster.membership
     if (members === undefined || this.#changes === MAX_CONCURRENT_CHANGES) return
     const refused = this.#invalidChange(members)
