@@ -97,7 +97,7 @@ function switchesOf(
     shortcuts,
     behavioursUpTo,
     isInRealTime: behavioursUpTo > 0,
-    hasAllBehaviours: release === NEWEST_RELEASE,
+    hasAllBehaviours: behavioursUpTo >= RELEASES['0.8'],
   }
 }
 

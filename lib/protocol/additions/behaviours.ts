@@ -3,11 +3,12 @@ import type { ProtocolConfig } from '../types.ts'
 const RELEASE_0_6 = 6
 const RELEASE_0_7 = 7
 const RELEASE_0_8 = 8
+const RELEASE_0_9 = 9
 
 /** The values of the option `behavesLike`. A release that adds a behaviour adds itself here. */
-export const RELEASES = { '0.7': RELEASE_0_7, '0.8': RELEASE_0_8 } as const
+export const RELEASES = { '0.7': RELEASE_0_7, '0.8': RELEASE_0_8, '0.9': RELEASE_0_9 } as const
 
-export const NEWEST_RELEASE = '0.8'
+export const NEWEST_RELEASE = '0.9'
 
 /** Marble tests of 0.6 have drawn what `shortcuts: true` does without `behavesLike`. */
 export const RELEASE_OF_SHORTCUTS = RELEASE_0_6
@@ -50,8 +51,8 @@ const BEHAVIOURS = {
   commandLists: RELEASE_0_6,
   /** A server compares its state with those of the voters before it is ready. */
   startCheck: RELEASE_0_6,
-  /** A leader that cannot answer for long transfers its leadership. It came later, and ends only a stall of these checks or a repair. */
-  unreadyLeadersTransfer: RELEASE_0_6,
+  /** A leader whose repair stalls transfers its leadership. It came later, but corrects a cluster that answered nobody. */
+  repairingLeadersTransfer: RELEASE_0_6,
   /** Databases are compared after each copy, and once a day. */
   audits: RELEASE_0_6,
   /** A snapshot has the form and the hashes of its state. They make it longer. */
@@ -93,6 +94,9 @@ const BEHAVIOURS = {
   dutyChecks: RELEASE_0_8,
   /** Coordination switches to the rules of level 7, without a call that needs them. */
   rulesOfLevel7: RELEASE_0_8,
+
+  /** A leader transfers its leadership whenever it cannot answer for long, as in a slow replay. */
+  unreadyLeadersTransfer: RELEASE_0_9,
 } as const
 
 type Switches = Pick<ProtocolConfig, 'shortcuts' | 'behavioursUpTo'>

@@ -1,5 +1,4 @@
-import { uses } from '../additions/behaviours.ts'
-import { canAnswer } from '../additions/health/readiness.ts'
+import { yieldsLeadership } from '../additions/health/readiness.ts'
 import { isStuck } from '../additions/health/stuckDisk.ts'
 import { transferToAny } from '../leadership/transfer.ts'
 import { fullVoters } from '../members.ts'
@@ -21,9 +20,9 @@ export function transferIfUnready(turn: Turn): Turn {
   const { role, config, comparison, commitIndex } = state
   const isCounting = comparison.polls.unready.since !== Infinity
   // The time begins anew after a transfer that fails, because no follower can propose during one.
-  if (role.type !== 'leader' || role.transfer !== undefined || canAnswer(state))
+  if (role.type !== 'leader' || role.transfer !== undefined || !yieldsLeadership(state))
     return isCounting ? setPoll(turn, 'unready', { since: Infinity }) : turn
-  if (config.compares !== true || !uses(config, 'unreadyLeadersTransfer')) return turn
+  if (config.compares !== true) return turn
   if (!isCounting) return beginPoll(turn, 'unready')
   if (waited(turn, 'unready') < timeoutOf(state) || role.pendingChange !== undefined) return turn
   const able = role.progress

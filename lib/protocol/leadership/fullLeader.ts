@@ -1,4 +1,5 @@
 import { isFullOfOwnData } from '../additions/health/room.ts'
+import { isStuck } from '../additions/health/stuckDisk.ts'
 import { hasSoundState } from '../holds.ts'
 import { update, type Turn } from '../turn.ts'
 import { transferToAny } from './transfer.ts'
@@ -16,7 +17,7 @@ export function transferIfFull(turn: Turn): Turn {
   const triedAt = lastLed.priorityTransfer?.at ?? -Infinity
   if (at - triedAt < RETRY_TIMEOUTS * config.electionTimeoutMax) return turn
   const able = role.progress
-    .filter(({ match, stuck, round }) => match >= commitIndex && (stuck?.round ?? 0) < round)
+    .filter((peer) => peer.match >= commitIndex && !isStuck(peer))
     .map(({ id }) => id)
     .filter((id) => hasSoundState(state, id))
     .filter((id) => !rooms.some(({ server, shortage }) => server === id && shortage))

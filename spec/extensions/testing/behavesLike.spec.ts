@@ -10,14 +10,21 @@ import { VirtualCluster } from '../../support/virtualCluster.ts'
 const machine = { initial: 0, apply: (sum: number, by: number) => [sum + by, sum + by] as const }
 const { clock: scheduler } = new VirtualCluster()
 
-const ONE_OF_EACH = ['earlyCommits', 'startCheck', 'partVersionMarks', 'levelInStatus'] as const
+const ONE_OF_EACH = [
+  'earlyCommits',
+  'startCheck',
+  'partVersionMarks',
+  'levelInStatus',
+  'unreadyLeadersTransfer',
+] as const
 
 it.each([
-  ['production', {}, 4, Infinity],
+  ['production', {}, 5, Infinity],
   ['a scheduler', { scheduler }, 0, 0],
   ['shortcuts', { scheduler, shortcuts: true }, 2, 0],
   ['0.7', { scheduler, behavesLike: '0.7' }, 3, 6],
   ['0.8', { scheduler, behavesLike: '0.8' }, 4, Infinity],
+  ['0.9', { scheduler, behavesLike: '0.9' }, 5, Infinity],
 ] as const)(
   'a node with the options of %s has its behaviours and no later ones',
   (_, options, count, level) => {

@@ -60,7 +60,7 @@ describe('options', () => {
       grace: 850,
       backsOff: true,
       isAdaptive: false,
-      behavioursUpTo: 8,
+      behavioursUpTo: 9,
       isInRealTime: true,
       hasAllBehaviours: true,
       isStrict: false,

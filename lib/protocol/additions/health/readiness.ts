@@ -98,12 +98,16 @@ export const answersStaleReads = (state: State): boolean =>
 /** Whether this server's state is fit for its callers, and follows the log. */
 export const canAnswer = (state: State): boolean => isCaughtUp(state) && !isUnderRepair(state)
 
+/** Should this server leave the leadership to one that can answer? */
+export const yieldsLeadership = (state: State): boolean =>
+  !canAnswer(state) &&
+  uses(state.config, isUnderRepair(state) ? 'repairingLeadersTransfer' : 'unreadyLeadersTransfer')
+
 /** Would its priority give this follower a leadership that it cannot use? A start that takes no time needs no message. */
 export const declinesLeadership = ({ state, at }: Turn, leader: NodeId): boolean =>
   priorityOf(state.members, state.config.id) > priorityOf(state.members, leader) &&
   at - state.disk.loadedAt >= state.config.electionTimeoutMax &&
-  !canAnswer(state) &&
-  uses(state.config, 'unreadyLeadersTransfer')
+  yieldsLeadership(state)
 
 /** Whether calls work on this server. `node.ready()`, `status.isReady`, `isReady$` and `/readyz` all follow from it. */
 export const isReady = (state: State): boolean =>
