@@ -66,17 +66,23 @@ export function whileLeader<T>(
   const [target, ...rest] = args
   if (typeof target === 'function')
     // Released marbles show this work during a stop, so only a refusal ends it.
-    return duringTerms((term, origin) => defer(() => target(term)).pipe(untilRefused(origin, term)))
+    return duringTerms((term, origin) =>
+      begin(target, term, origin).pipe(untilRefused(origin, term)),
+    )
   const node = nodeFor<Node>('whileLeader', target, 'it runs on the leader')
   const timing = boundaryOf(node)?.timing
   const once = (term: Term) =>
     logApplied(node).pipe(
-      switchMap(() => rest[0]!(term)),
+      switchMap(() => begin(rest[0]!, term, timing)),
       untilRefused(timing, term),
       takeUntil(timing?.refusing$ ?? EMPTY),
     )
   return guarded('whileLeader', [node, ...rest], node.role$.pipe(duringTerms(once)))
 }
+
+/** A role can wait for an application that hangs, and be over when that wakes. */
+const begin = <T>(work: Work<T>, term: Term, origin: RoleOrigin | undefined): Observable<T> =>
+  origin?.upToDate$?.pipe(switchMap(() => work(term))) ?? defer(() => work(term))
 
 /** The errors with which a call can fail because its node no longer leads. */
 const LOSSES = ['stopped', 'not-leader', 'superseded', 'overtaken', 'unanswered']

@@ -2,9 +2,11 @@
 import { Observable } from 'rxjs'
 import type { Term } from '../protocol/types.ts'
 
-/** What the work of a leader needs to know of its node after a failed call. */
+/** What the work of a leader needs to know of its node, before it begins and after a failed call. */
 export interface RoleOrigin {
   readonly isStopping?: (() => boolean) | undefined
+  /** Emits once no later role is on its way from the node's thread. A node in this thread has none. */
+  readonly upToDate$?: Observable<unknown> | undefined
   /**
    * Emits how many batches the node has refused as the leader of `term`. If that is more than `known`, it first waits for
    * the end of a transfer. Completes without a value once that leadership is over, or the node stops.

@@ -11,6 +11,7 @@ import type { Call, Caller } from '../link/caller.ts'
 import { withOriginal, type SentCommand } from '../link/commands.ts'
 import type { Thrown } from '../link/errors.ts'
 import type { Facts } from '../link/shapes.ts'
+import { Withdrawals } from './withdrawals.ts'
 
 /** The boundary counts on each subscriber getting an object of its own, as from a node. */
 const ownObject = <T>(value: T): T => (value?.constructor === Object ? { ...value } : value)
@@ -18,6 +19,7 @@ const ownObject = <T>(value: T): T => (value?.constructor === Object ? { ...valu
 /** What the application knows of its node's end, and the calls that depend on that. */
 export class Life {
   readonly boundary: NodeBoundary
+  readonly withdrawals: Withdrawals
   readonly #ending$ = new ReplaySubject<void>(1)
   readonly ending$ = this.#ending$.asObservable()
   readonly #proposing$ = new Subject<unknown>()
@@ -36,6 +38,7 @@ export class Life {
     this.#commands = forNewCommands(codec)
     const recode = (command: unknown) => codec.decode(new Uint8Array(codec.encode(command)))
     const refusing$ = new ReplaySubject<void>(1)
+    this.withdrawals = new Withdrawals(caller)
     this.boundary = new NodeBoundary({
       scheduler,
       strict: facts.strict,
@@ -47,6 +50,7 @@ export class Life {
       isRefusing: () => this.hasEnded,
       refusing$: merge(refusing$, this.ending$),
       refusalsIn: (term, known) => this.stream('refusalsIn', term, known),
+      upToDate$: this.withdrawals.known$,
       report: this.report,
       copierOf: (row) => copierOf(row, recode),
       selfWaits: new SelfWaits(scheduler, (message) => this.report('stop-cut-short', message)),

@@ -63,7 +63,11 @@ export const streamsOf = (life: Life, recode: Recode, onBackup: () => void) => (
     checkConsume(own, given)
     const options = optionsFor('node.consume', given)
     const part = (given as { readonly [ALL_PARTS]?: OwnerTest })[ALL_PARTS]?.part
-    const handling = { title: `the consumer "${name}"`, handle: (it: object) => own(recode(it)) }
+    const handling = {
+      title: `the consumer "${name}"`,
+      handle: (it: object) => own(recode(it)),
+      needsLeadership: true,
+    }
     const run = (isWatched: boolean) => {
       const turn$ = life.stream<Turn<object>>('consume', name, options, isWatched, part)
       return handled(life, turn$, handling).pipe(map(recode))

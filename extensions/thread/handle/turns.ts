@@ -26,13 +26,15 @@ export interface Handling<T> {
   readonly handle: (value: T) => unknown
   /** Whether its error ends the stream. Otherwise the node gets it. */
   readonly isFatal?: boolean
+  /** Whether another server takes the work over, so that it must not begin late. */
+  readonly needsLeadership?: boolean
 }
 
 /** Runs the handler for each turn that the node gives it, and emits the node's values. */
 export const handled = <T>(
-  { boundary, caller, ending$ }: Life,
+  { boundary, caller, ending$, withdrawals }: Life,
   turn$: Observable<Turn<T>>,
-  { title, handle, isFatal = false }: Handling<T>,
+  { title, handle, isFatal = false, needsLeadership = false }: Handling<T>,
 ): Observable<T> =>
   defer(() => {
     const inContext = captureContext()
@@ -56,9 +58,11 @@ export const handled = <T>(
       let settlement: Settlement = 'aborted'
       const handler = new RunningHandler(title, () => settle(turn, settlement, isBacklog))
       handler.giveUp = () => ((isGivenUp = true), givenUp$.next(), handler.end())
+      let hasBegun = false
       function* run(): Sequence {
+        if (needsLeadership && !withdrawals.areKnown) yield withdrawals.known$
         try {
-          const call = () => handler.call(() => handle(value))
+          const call = () => ((hasBegun = true), handler.call(() => handle(value)))
           yield* settled(call, NEVER, (code) => boundary.runHandler(handler, code))
           settlement = 'done'
         } catch (error) {
@@ -69,7 +73,7 @@ export const handled = <T>(
       }
       // The handler may end the subscription before it returns.
       const work$ = new Observable((own) => {
-        own.add(() => (running.delete(turn), handler.abandon()))
+        own.add(() => (running.delete(turn), hasBegun ? handler.abandon() : handler.end()))
         subscriber.add(own)
         running.set(turn, own)
         return sequence(run, inContext).subscribe(own)

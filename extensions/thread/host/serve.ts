@@ -21,6 +21,7 @@ import type { ApplicationMemory } from './memory.ts'
 import { streamsOf } from './streams.ts'
 import { Submissions } from './submissions.ts'
 import { Turns } from './turns.ts'
+import { Withdrawals } from './withdrawals.ts'
 
 /** What the thread has beside its replica. */
 export interface Host extends Pick<Setup, 'hangTimeout'> {
@@ -53,13 +54,15 @@ export function serve(replica: AnyReplica, callee: Callee, host: Host): void {
   const decode = (bytes: Uint8Array) => decodeRequest(codec, bytes, 'command', NO_METER, 0)
   const measured = (bytes: Uint8Array) => withinHeap(decode, bytes)
   const commands = (sent: SentCommand) => commandOf(sent, measured, callee.errors)
-  const turns = new Turns(callee)
+  const heartbeat = options.heartbeat ?? DEFAULT_HEARTBEAT
+  const withdrawals = new Withdrawals(node, callee, heartbeat)
+  const turns = new Turns(callee, withdrawals)
   const recode = recoder(callee.errors, options.codec && codec, true)
   const facts: Facts = {
     id: node.id,
     strict: boundary.isStrict,
     sameHost: options.sameHost === true,
-    heartbeat: options.heartbeat ?? DEFAULT_HEARTBEAT,
+    heartbeat,
     timeouts: boundary.timing.timeouts!,
     maxCommandBytes: tools.maxCommandBytes,
     needsOriginals: !options.codec && mayHaveSchemas((options.machine as Ruled)?.commandRules),
@@ -68,6 +71,7 @@ export function serve(replica: AnyReplica, callee: Callee, host: Host): void {
   callee.root = {
     node,
     turns,
+    withdrawals,
     start: facts,
     resume: () => (isResumed = true),
     supervise: host.supervise,

@@ -12,6 +12,7 @@ import {
 } from 'rxjs'
 import type { Callee } from '../link/callee.ts'
 import type { Paced, Settlement, Turn } from '../link/shapes.ts'
+import type { Withdrawals } from './withdrawals.ts'
 
 /** A paced stream runs ahead of its reader by this many values or bytes. */
 const AHEAD = { values: 256, bytes: 2 ** 20 }
@@ -29,7 +30,10 @@ export class Turns {
   #last = 0
   #isSettling = false
 
-  constructor(private readonly callee: Pick<Callee, 'errors' | 'sent'>) {}
+  constructor(
+    private readonly callee: Pick<Callee, 'errors' | 'sent'>,
+    private readonly withdrawals: Pick<Withdrawals, 'add'>,
+  ) {}
 
   settle(turn: number, settlement: Settlement): void {
     const settled$ = this.#open.get(turn)
@@ -76,7 +80,7 @@ export class Turns {
           if (typeof it === 'string') return it === 'done' ? EMPTY : NEVER
           return throwError(() => this.callee.errors.unpack(it.error))
         }),
-        tap({ unsubscribe: () => emit(['abort', null, turn]) }),
+        tap({ unsubscribe: () => (this.withdrawals.add(), emit(['abort', null, turn])) }),
       )
       return withThen(end$, settled$)
     }

@@ -1,4 +1,4 @@
-import { isObservable, Subscription, type Observable } from 'rxjs'
+import { isObservable, noop, Subscription, type Observable } from 'rxjs'
 import { ResultLost } from '../../../adapters/client/protocol/errors.ts'
 import { messageOf } from '../../../lib/protocol/errors.ts'
 import { callSafely } from '../../../lib/support/report.ts'
@@ -25,6 +25,7 @@ export class Callee {
   readonly #replies: Outbox
   readonly #paths = new Map<string, readonly string[]>()
   #posted = 0
+  #pauses = { after: Infinity, notify: noop }
 
   constructor(readonly wire: CalleeWire) {
     const post = (frame: Uint8Array): void => {
@@ -49,7 +50,15 @@ export class Callee {
 
   /** Pauses the node. The application's calls still arrive, because it may block for a reply. */
   waitUntil(isDone: () => boolean): void {
-    this.wire.waitUntil(() => (this.#outbox.flush(), isDone()))
+    const isOver = (): boolean => (this.#outbox.flush(), isDone())
+    if (this.wire.waitUntil(isOver, this.#pauses.after)) return
+    this.#pauses.notify()
+    this.wire.waitUntil(isOver)
+  }
+
+  /** Calls `notify` within each pause that has lasted so many milliseconds. */
+  watchPauses(after: number, notify: () => void): void {
+    this.#pauses = { after, notify }
   }
 
   readonly #onItem = (code: ItemCode, id: number, value: unknown): void => {

@@ -19,7 +19,7 @@ export class Caller {
   isClosed = false
 
   constructor(
-    private readonly wire: CallerWire,
+    readonly wire: CallerWire,
     readonly errors: Errors,
   ) {
     this.#outbox = new Outbox(wire, (frame) => wire.post(frame))

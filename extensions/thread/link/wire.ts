@@ -13,6 +13,8 @@ export interface CallerWire extends Wire {
   awaitReply(): Uint8Array | undefined
   /** Receives the frames that wait. */
   drain(): void
+  /** The count of `countWithdrawal`, as it is now. */
+  readonly withdrawals: number
 }
 
 /** The end in the node's thread. */
@@ -20,8 +22,10 @@ export interface CalleeWire extends Wire {
   reply(frame: Uint8Array): void
   /** The weight of all frames that the application has received, modulo 2^32. */
   readonly received: number
-  /** Blocks, but goes on receiving frames. */
-  waitUntil(isDone: () => boolean): void
+  /** Blocks, but goes on receiving frames. Returns false if the milliseconds have passed first. */
+  waitUntil(isDone: () => boolean, timeout?: number): boolean
+  /** Returns the new count, which the application sees before any frame. */
+  countWithdrawal(): number
   /** From now on the wire does not keep the thread alive. */
   release(): void
 }
@@ -33,7 +37,7 @@ export interface Ports {
   readonly counters: Int32Array
 }
 
-const [ACTIONS, REPLIES, RECEIVED] = [0, 1, 2]
+const [ACTIONS, REPLIES, RECEIVED, WITHDRAWALS] = [0, 1, 2, 3]
 
 /** About the memory of a frame that waits. */
 export const weightOf = (frame: Uint8Array): number => frame.buffer.byteLength + 256
@@ -43,7 +47,7 @@ const PROBE_MS = 100
 
 export function createPorts(): readonly [caller: Ports, callee: Ports] {
   const [frames, replies] = [new MessageChannel(), new MessageChannel()]
-  const counters = new Int32Array(new SharedArrayBuffer(12))
+  const counters = new Int32Array(new SharedArrayBuffer(16))
   return [
     { frames: frames.port1, replies: replies.port1, counters },
     { frames: frames.port2, replies: replies.port2, counters },
@@ -97,6 +101,9 @@ export function callerWire({ frames, replies, counters }: Ports): CallerWire {
       }
     },
     drain: () => drain(frames),
+    get withdrawals() {
+      return Atomics.load(counters, WITHDRAWALS)
+    },
   }
 }
 
@@ -112,13 +119,16 @@ export const calleeWire = ({ frames, replies, counters }: Ports): CalleeWire => 
   get received() {
     return Atomics.load(counters, RECEIVED)
   },
-  waitUntil(isDone) {
-    for (;;) {
+  waitUntil(isDone, timeout = Infinity) {
+    for (const deadline = performance.now() + timeout; ;) {
       const seen = Atomics.load(counters, ACTIONS)
       drain(frames)
-      if (isDone()) return
-      Atomics.wait(counters, ACTIONS, seen)
+      if (isDone()) return true
+      const left = deadline - performance.now()
+      if (left <= 0) return false
+      Atomics.wait(counters, ACTIONS, seen, left)
     }
   },
+  countWithdrawal: () => (Atomics.add(counters, WITHDRAWALS, 1) + 1) | 0,
   release: () => frames.unref(),
 })

@@ -38,7 +38,7 @@ export function handleOf(
 ) {
   const [toNode, toApplication] = [new Lane(later), new Lane(later)]
   const replies: Uint8Array[] = []
-  let received = 0
+  let [received, withdrawals, isPausing] = [0, 0, false]
   const callee = new Callee({
     atEndOfTurn: later ?? atEndOfTurn,
     post: toApplication.post,
@@ -47,7 +47,8 @@ export function handleOf(
     get received() {
       return received
     },
-    waitUntil: noop,
+    waitUntil: () => !isPausing,
+    countWithdrawal: () => ++withdrawals,
     release: noop,
   })
   const errors = new Errors()
@@ -59,6 +60,9 @@ export function handleOf(
         (toApplication.receive = (frame) => ((received += weightOf(frame)), receive(frame))),
       awaitReply: () => (toNode.drain(), replies.shift()),
       drain: toApplication.drain,
+      get withdrawals() {
+        return withdrawals
+      },
     },
     errors,
   )
@@ -70,5 +74,11 @@ export function handleOf(
     supervise: noop,
   })
   const { node } = createHandle(caller, caller.ask<Facts>('start'), options.codec)
-  return { node, errors, toNode, toApplication }
+  /** The node has just paused for long. */
+  const pause = (): void => {
+    isPausing = true
+    callee.waitUntil(() => true)
+    isPausing = false
+  }
+  return { node, errors, toNode, toApplication, pause }
 }

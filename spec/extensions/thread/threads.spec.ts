@@ -128,7 +128,10 @@ it('an application that hangs loses its leadership, its consumer and its lock', 
   await expect.poll(isLocked).toBe(true)
 
   const elections = () => others.reduce((sum, it) => sum + Atomics.load(it.counts, LED), 0)
-  const before = elections()
+  const [before, handledBefore] = [elections(), handled.length]
+  // Its turn waits for the application. The call sends the command.
+  const early = node.apply(add('early')).catch(noop)
+  node.callCounts()
   blockUntil(() => Atomics.load(counts, PAUSED) > 0 && elections() > before)
   // A session outlasts an election, so an application that woke now would keep its lock.
   blockUntil(() => !isLocked())
@@ -137,7 +140,9 @@ it('an application that hangs loses its leadership, its consumer and its lock', 
   await firstValueFrom(other!.lock('lock').holder$.pipe(filter((it) => it === undefined)))
   await all[1]!.apply(add('mail'))
   await expect.poll(() => handled.at(-1)).toBe((await firstValueFrom(all[1]!.leader$))!.id)
-  expect(await node.read(ITEMS)).toEqual(['mail'])
+  await early
+  expect(await node.read(ITEMS)).toEqual(['early', 'mail'])
+  expect(handled.slice(handledBefore)).not.toContain(node.id)
 })
 
 describe('a thread that dies fails its node, and frees its directory', () => {
