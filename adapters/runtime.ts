@@ -7,6 +7,10 @@ export class Unsupported extends RaftError {
 
 type Versions = Readonly<Partial<Record<'node' | 'bun', string>>>
 
+/** The name of the runtime, unless it is Node.js. */
+export const otherRuntime = (versions: object = process.versions): string | undefined =>
+  ['Deno', 'Bun'].find((name) => name.toLowerCase() in versions)
+
 /** Throws `Unsupported` on versions of Node.js that lack what the adapters import. */
 export function checkNode({ node = '' }: Versions = process.versions): void {
   const [major = 0, minor = 0] = node.split('.').map(Number)

@@ -50,6 +50,14 @@ describe.runIf(process.platform === 'linux')('Deno and Bun', () => {
   )
 
   it.each<Runtime>(['Deno', 'Bun'])(
+    '%s refuses `startThread` at once, and the remedy works',
+    async (runtime) =>
+      expect(await run(cwd, runtime, 'thread.js', `thread-${runtime}`)).toMatch(
+        new RegExp(`^ConfigError: .*On ${runtime}, call replica\\(\\).*\\ncounted to 1\\n$`),
+      ),
+  )
+
+  it.each<Runtime>(['Deno', 'Bun'])(
     "the guide's servers in three threads count, and end by themselves, on %s",
     (runtime) => expectThreadsToCount(cwd, runtime),
   )

@@ -46,6 +46,10 @@ function readerOn(connection: Connection) {
   return { read, close: () => connection.close() }
 }
 
+/** Each thread that imports a machine has its own, and cannot tell whether another thread has opened that file. */
+const NOT_OPEN =
+  'the database is not open in this thread: connect its node first. With startThread, send a query with node.read(), or call machine.read in the module of exposeReplica'
+
 /** Adds `read`, with a connection in this thread that is closed whenever the machine exchanges its file. */
 export function withReader<C, R, Q, A>(machine: Located<C, R, Q, A>): SqliteMachine<C, R, Q, A> {
   const inner = { ...machine }
@@ -65,7 +69,7 @@ export function withReader<C, R, Q, A>(machine: Located<C, R, Q, A>): SqliteMach
     const awaited = isOpen
     const canRead = await awaited
     if (awaited !== isOpen) return read(use)
-    if (!canRead) throw new StorageError('the database is not open: connect its node first')
+    if (!canRead) throw new StorageError(NOT_OPEN)
     return (reader ??= connect(machine.location!)).read(use)
   }
   // A worker thread cannot release the files that this one has read.

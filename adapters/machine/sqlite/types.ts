@@ -91,7 +91,7 @@ export interface DefinedSqliteMachine<C extends Call, Q extends Call>
 export interface SqliteMachine<C, R, Q = never, A = never> extends DurableMachine<C, R, Q, A> {
   /**
    * Reads one committed state of this server's file, in the caller's thread. It asks no other server, and lags up to
-   * `commitDelay` behind results. Waits during a restore. Rejects with `StorageError` unless a node runs the machine.
+   * `commitDelay` behind results. Waits during a restore. Rejects with `StorageError` unless a node of this thread runs the machine.
    */
   read<T>(use: (db: ReadonlyDatabase) => T): Promise<T>
 }

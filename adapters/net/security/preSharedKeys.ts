@@ -1,4 +1,4 @@
-import { Unsupported } from '../../runtime.ts'
+import { otherRuntime, Unsupported } from '../../runtime.ts'
 import { ANY_SERVER, identityUri } from './identity.ts'
 
 type Versions = Readonly<Partial<Record<string, string>>>
@@ -18,7 +18,7 @@ export const USE_WEB_SOCKETS =
  * with a wrong secret.
  */
 export function checkPreSharedKeys(remedy: string, versions: Versions = process.versions): void {
-  const runtime = ['Deno', 'Bun'].find((name) => name.toLowerCase() in versions)
+  const runtime = otherRuntime(versions)
   if (runtime === undefined) return
   throw new Unsupported(
     `\`secret\` needs TLS with pre-shared keys, which ${runtime} lacks: ${remedy}. See docs/reference/runtimes.md`,

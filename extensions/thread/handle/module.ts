@@ -1,6 +1,17 @@
 // How the thread loads the application's module, and what to say if it cannot.
 import { pathToFileURL } from 'node:url'
+import { otherRuntime } from '../../../adapters/runtime.ts'
 import { ConfigError, messageOf } from '../../../lib/protocol/errors.ts'
+
+/** Deno and Bun do not tell a blocked caller that the thread has died, so a call would wait for ever. */
+export function checkRuntime(runtime = otherRuntime()): void {
+  if (runtime === undefined) return
+  throw new ConfigError(
+    'the runtime of startThread',
+    runtime,
+    `Node.js. On ${runtime}, call replica() of rxraft/replica with the options of exposeReplica`,
+  )
+}
 
 export function urlOf(module: URL | string): string {
   if (typeof module === 'string' && module !== '')

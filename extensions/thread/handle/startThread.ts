@@ -15,7 +15,7 @@ import { callerWire, createPorts } from '../link/wire.ts'
 import type { AnyMachine, ThreadOf, ThreadOptions } from '../types.ts'
 import { createHandle, type Handle } from './createHandle.ts'
 import { reportMemory } from './memory.ts'
-import { programFor, startError, urlOf } from './module.ts'
+import { checkRuntime, programFor, startError, urlOf } from './module.ts'
 
 const HANG_TIMEOUT_MS = 10_000
 
@@ -30,8 +30,8 @@ const YOUNG_MIB = 24
  * await node.ready()
  * ```
  *
- * Resolves and rejects as `replica()` does, and with `ConfigError` for a module that cannot be loaded. Use the handle like a
- * node. Its handlers run in the application. See docs/guide/processes.md#run-the-node-in-a-worker-thread.
+ * Resolves and rejects as `replica()` does, and with `ConfigError` for a module that cannot be loaded, and on Deno and Bun.
+ * Use the handle like a node. Its handlers run in the application. See docs/guide/processes.md#run-the-node-in-a-worker-thread.
  *
  * @param module A URL, or the path of a file.
  */
@@ -39,6 +39,7 @@ export async function startThread<M = AnyMachine>(
   module: URL | string,
   options: ThreadOptions = {},
 ): Promise<ThreadOf<M>> {
+  checkRuntime()
   const url = urlOf(module)
   checkOptions(options)
   const { handleSignals, hangTimeout = HANG_TIMEOUT_MS, codec } = options

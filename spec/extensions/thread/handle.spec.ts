@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { join } from 'node:path'
 import {
   concat,
   filter,
@@ -27,8 +28,11 @@ import type { ThreadOf } from 'rxraft/thread'
 import * as tcp from 'rxraft/transport/tcp'
 import { describe, expect, expectTypeOf, it, onTestFinished } from 'vitest'
 import { Errors } from '../../../extensions/thread/link/errors.ts'
+import { temporaryDirectories } from '../../adapters/storage/directories.ts'
 import { handleOf } from './inProcess.ts'
 import { add, ITEMS, machine } from './machine.ts'
+
+const directory = temporaryDirectories()
 
 async function start(options: object = {}) {
   const replica = await replicaInMemory({ machine, directory: '', log: false, ...options } as never)
@@ -66,6 +70,20 @@ describe('the members', () => {
     await expect(firstValueFrom(node.state$)).rejects.toThrow(/use liveQuery/)
     await expect(firstValueFrom(node.trace$)).rejects.toThrow(/the module of the thread/)
   })
+})
+
+it('`machine.read` in the application names two ways to read, and both work', async () => {
+  const path = join(directory(), 'app.db')
+  const create = () =>
+    sqlite.sqlite(path, { apply: noop, query: (db) => db.all('select 1 as one') })
+  const [inThread, inApplication] = [create(), create()]
+  const { node } = await start({ machine: inThread })
+  await node.ready()
+  await expect(inApplication.read(noop)).rejects.toThrow(
+    /node\.read\(\), or call machine\.read in the module of exposeReplica/,
+  )
+  expect(await node.read(ITEMS)).toEqual([{ one: 1 }])
+  expect(await inThread.read((db) => db.all('select 1 as one'))).toEqual([{ one: 1 }])
 })
 
 it('each class of errors crosses', () => {

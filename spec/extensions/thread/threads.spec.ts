@@ -7,6 +7,7 @@ import { CommandFailed, ConfigError, Stopped } from 'rxraft'
 import { coordinate } from 'rxraft/coordination'
 import { exposeReplica, startThread, type ThreadOptions } from 'rxraft/thread'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { checkRuntime } from '../../../extensions/thread/handle/module.ts'
 import { heapLimit } from '../../../lib/support/memory.ts'
 import { compile } from '../../../tools/rig/bundle.ts'
 import { freePorts } from '../../../tools/rig/ports.ts'
@@ -180,6 +181,10 @@ describe('a start that fails', () => {
     if (code !== undefined) writeFileSync(join(folder, name), code)
     expect(await startThread(join(folder, name)).catch(String)).toContain(remedy)
   })
+
+  it.each(['Deno', 'Bun'])('names the remedy on %s', (runtime) =>
+    expect(() => checkRuntime(runtime)).toThrow(`On ${runtime}, call replica()`),
+  )
 
   it('refuses the module in the wrong thread', () =>
     expect(exposeReplica({ machine, directory: directory() })).rejects.toThrow(/only startThread/))
