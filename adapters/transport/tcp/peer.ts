@@ -18,7 +18,7 @@ import { cacheChecksum } from '../../bytes/checksums.ts'
 import { decode, headLength, bodyLength, validateOutgoing } from '../codec.ts'
 import { watchArrivals } from './arrivals.ts'
 import { decodeIdentity, isSameIdentity } from './clusterIdentity.ts'
-import { CRASH_PING } from './crashes.ts'
+import { alertIfBusy, CRASH_PING, isCrashAlert } from './crashes.ts'
 import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure, showId } from '../../net/failure.ts'
 import { understands } from './features.ts'
@@ -189,7 +189,9 @@ export class Peer implements HandshakePeer {
 
   /** Tells the peer that this process ends by an error of its own. */
   announceCrash(): void {
-    this.#keepAlive?.ping(CRASH_PING)
+    if (this.#session === undefined) return
+    alertIfBusy(this.#session.connection.socket)
+    this.#keepAlive!.ping(CRASH_PING)
   }
 
   /** Call this four times in each idle timeout. Pings a silent peer. */
@@ -224,12 +226,17 @@ export class Peer implements HandshakePeer {
     if (this.#session !== session) return
     this.#session = undefined
     this.#sender.close()
+    if (isCrashAlert(reason)) this.#reportCrash()
     this.#report(reason)
     this.#isUp$.next(false)
   }
 
   #report({ code, message, cause }: ConnectionFailure): void {
     this.context.report(code, `lost ${showId(this.id)}: ${message}`, this.id, cause)
+  }
+
+  #reportCrash(): void {
+    this.context.report('peer-crashed', `${showId(this.id)} exits with an error`, this.id)
   }
 
   #onFrame({ connection }: PeerSession, { type, head, body, bodyCrc }: Frame): Malformed | void {
@@ -250,8 +257,7 @@ export class Peer implements HandshakePeer {
         const number = decodeNumber(head)
         if (number < 0) return malformed(`a ${type} without a number`)
         if (type === 'pong') this.#pongs$.next(number)
-        else if (number === CRASH_PING)
-          this.context.report('peer-crashed', `${showId(this.id)} exits with an error`, this.id)
+        else if (number === CRASH_PING) this.#reportCrash()
         // Do not answer pings while the peer does not read: pongs would pile up.
         else if (connection.socket.writableLength < 2 * SOCKET_BYTES) {
           connection.write(frame('pong', encodeNumber(number)))

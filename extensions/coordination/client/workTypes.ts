@@ -22,7 +22,7 @@ export interface WorkOptions extends AbortOptions {
   readonly drainTimeout?: number
   /**
    * When a voter that the majority depends on leaves the jobs of dead processes to others, for up to 5 minutes.
-   * `afterCrash`: while a voter that exited with an error is away. `always`: while any voter is. Default: `afterCrash`.
+   * `afterCrash`: while a server that exited with an error is away. `always`: while any server is. Default: `afterCrash`.
    */
   readonly protectMajority?: 'afterCrash' | 'always' | 'never'
   /** How many done jobs the queue keeps, with their results. Default: 10,000. */

@@ -1,6 +1,7 @@
 import type { Worker } from 'node:worker_threads'
 import { noop, takeUntil } from 'rxjs'
 import { startForApplication } from '../../../adapters/disk/startThread.ts'
+import { crash$ } from '../../../adapters/transport/tcp/crashes.ts'
 import { optionCheck } from '../../../lib/options/optionCheck.ts'
 import { assertOption } from '../../../lib/options/values.ts'
 import { MAX_TIMER_MS } from '../../../lib/support/deadlines.ts'
@@ -18,6 +19,9 @@ import { reportMemory } from './memory.ts'
 import { checkRuntime, programFor, startError, urlOf } from './module.ts'
 
 const HANG_TIMEOUT_MS = 10_000
+
+/** A process that crashes waits so long for the thread to tell the peers. */
+const CRASH_NOTICE_MS = 2_000
 
 /** A second heap with V8's own limit for new objects would add much more to the process. */
 const YOUNG_MIB = 24
@@ -64,6 +68,9 @@ export async function startThread<M = AnyMachine>(
     const next = (facts: Facts): void => {
       resolve((started = createHandle(caller, facts, codec)))
       reportMemory(started.life)
+      crash$
+        .pipe(takeUntil(started.life.ending$))
+        .subscribe(() => caller.tellLast(CRASH_NOTICE_MS, 'onApplicationCrash'))
       setImmediate(() => caller.tell('resume'))
       const replica = () => started!.node
       listenForSignals(replica(), leavingOnSignal(handleSignals, replica), started)

@@ -1,6 +1,7 @@
 import { defer, from, map, mergeMap, noop, Subject, type Observable } from 'rxjs'
 import type { AdminOptions } from 'rxraft/admin'
 import type { CoordinationNode } from 'rxraft/coordination'
+import { onApplicationCrash } from '../../../adapters/transport/tcp/crashes.ts'
 import { boundaryOf } from '../../../lib/boundary/boundary.ts'
 import type { Codec } from '../../../lib/codec.ts'
 import { decodeRequest } from '../../../lib/codec/decode.ts'
@@ -75,6 +76,7 @@ export function serve(replica: AnyReplica, callee: Callee, host: Host): void {
     start: facts,
     resume: () => (isResumed = true),
     supervise: host.supervise,
+    onApplicationCrash,
     memory: host.memory,
     pulse$: pulses(node, callee, host.hangTimeout),
     submissions: new Submissions(node, commands, callee.errors),

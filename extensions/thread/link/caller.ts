@@ -71,6 +71,14 @@ export class Caller {
     this.#awaitReply()
   }
 
+  /** The same for a process that exits, which must not wait for ever for a thread that hangs. */
+  tellLast(timeout: number, ...call: Call): void {
+    if (this.isClosed) return
+    this.#outbox.add(ITEM.ask, 0, call, call[0])
+    this.#outbox.flush()
+    if (this.wire.awaitReply(timeout) === undefined) this.isClosed = true
+  }
+
   /** Blocks until the member has returned: no longer than a node in this thread would block. */
   ask<T>(...call: Call): T {
     if (this.isClosed) throw this.#stopped('none')

@@ -9,8 +9,8 @@ export interface Wire {
 
 /** The application's end. */
 export interface CallerWire extends Wire {
-  /** Blocks until the node's thread replies. Returns `undefined` if that thread has ended. */
-  awaitReply(): Uint8Array | undefined
+  /** Blocks until the node's thread replies. Returns `undefined` if that thread has ended, or after so many milliseconds. */
+  awaitReply(timeout?: number): Uint8Array | undefined
   /** Receives the frames that wait. */
   drain(): void
   /** The count of `countWithdrawal`, as it is now. */
@@ -91,13 +91,13 @@ export function callerWire({ frames, replies, counters }: Ports): CallerWire {
       // The thread itself keeps the process alive.
       frames.unref()
     },
-    awaitReply() {
-      for (;;) {
+    awaitReply(timeout = Infinity) {
+      for (let waited = 0; ;) {
         const seen = Atomics.load(counters, REPLIES)
         const reply = take(replies)
         if (reply !== undefined) return reply
         const isLate = Atomics.wait(counters, REPLIES, seen, PROBE_MS) === 'timed-out'
-        if (isLate && probe() !== whileOpen) return undefined
+        if (isLate && (probe() !== whileOpen || (waited += PROBE_MS) >= timeout)) return undefined
       }
     },
     drain: () => drain(frames),

@@ -6,6 +6,7 @@ import { freePort } from '../../../tools/rig/ports.ts'
 import { meet, heartbeat, reach, roundsFrom, start, type TestPeer } from './testPeer.ts'
 import { RawClient, connectRaw, Wire } from './rawClient.ts'
 import { tcp } from '../../../adapters/transport/tcp.ts'
+import { onApplicationCrash } from '../../../adapters/transport/tcp/crashes.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 
 const { addresses, run, closing } = testServers()
@@ -69,6 +70,23 @@ describe('a pair of servers', () => {
     expect(message).toMatch(/lost b/)
     await a.noticed('peer-unreachable', /to b: .*ECONNREFUSED/)
     await a.noticed('peer-down')
+  })
+
+  it.each([
+    ['an idle TLS socket', { secret: 'a secret that only this spec uses' }, false],
+    ['a TLS socket that has just written', { secret: 'a secret that only this spec uses' }, true],
+    ['a plain socket that has just written', {}, true],
+  ])('a process that crashes says so on %s', async (_, security, hasWritten) => {
+    const peers = await addresses('a', 'b')
+    const a = run('a', peers, security)
+    const b = run('b', peers, security)
+    await meet(a, b)
+    await new Promise(setImmediate)
+    if (hasWritten) b.send('a', heartbeat(1))
+    await new Promise((resolve) => process.nextTick(resolve))
+    onApplicationCrash()
+    b.stop()
+    expect(await a.noticed('peer-crashed')).toMatchObject({ peer: 'b' })
   })
 })
 
