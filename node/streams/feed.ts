@@ -1,4 +1,4 @@
-import { Subject, take, type Subscription } from 'rxjs'
+import { Subject, take, type Observable, type Subscription } from 'rxjs'
 import type { Feed } from '../../lib/types/streams.ts'
 
 const readers = new WeakSet<object>()
@@ -20,6 +20,16 @@ export function asRemote<F extends object>(handle: F): F {
 }
 
 export const isRemote = (handle: object): boolean => remotes.has(handle)
+
+/** The second argument of a consumer's remote handler, which saves it a round trip for each commit. */
+export interface CommitBatch<T> {
+  /** The commit in hand, and those that the handler may take after it. Read them at once. */
+  readonly commits: Iterable<T>
+  /** The commit in hand is handled, and the next is in hand. The handler emits that commit itself, and its end is that of the last. */
+  readonly advance: () => void
+  /** Emits when the handler should take no further commit. */
+  readonly held$: Observable<unknown>
+}
 
 /** Makes the Observable and the async iterable of a feed from its `run`. */
 export const createFeed = <T>(run: Feed<T>['run']): Feed<T> =>

@@ -46,6 +46,11 @@ export class Suspicion {
     return this.#unstored.length >= window
   }
 
+  /** Whether a commit may follow so many others without a look at the log. */
+  mayFollow(commit: Commit, others: number): boolean {
+    return this.#unstored.length + others < this.#windowAt(commit)
+  }
+
   /** Closes the terms whose leaders cannot have got this far, so that the next leader does not search again. */
   onHandled(commit: Commit): void {
     if (this.#windowAt(commit) === Infinity) return

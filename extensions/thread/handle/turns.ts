@@ -5,7 +5,6 @@ import {
   EMPTY,
   finalize,
   ignoreElements,
-  NEVER,
   Observable,
   Subject,
   takeUntil,
@@ -14,35 +13,26 @@ import {
 } from 'rxjs'
 import { captureContext } from '../../../lib/support/asyncContext.ts'
 import { monotonicScheduler as scheduler } from '../../../lib/support/monotonic.ts'
-import { RunningHandler } from '../../../node/stop/runningHandler.ts'
-import { sequence, settled, type Sequence } from '../../../node/streams/sequence.ts'
+import { sequence, settled } from '../../../node/streams/sequence.ts'
 import { MAX_BUSY_MS } from '../../../node/streams/source.ts'
 import type { Paced, Settlement, Turn } from '../link/shapes.ts'
 import type { Life } from './life.ts'
-
-/** A function of the application that the node waits for. */
-export interface Handling<T> {
-  readonly title: string
-  readonly handle: (value: T) => unknown
-  /** Whether its error ends the stream. Otherwise the node gets it. */
-  readonly isFatal?: boolean
-  /** Whether another server takes the work over, so that it must not begin late. */
-  readonly needsLeadership?: boolean
-}
+import { RunningTurn, type GivenTurn, type Handling } from './runningTurn.ts'
 
 /** Runs the handler for each turn that the node gives it, and emits the node's values. */
 export const handled = <T>(
-  { boundary, caller, ending$, withdrawals }: Life,
+  life: Life,
   turn$: Observable<Turn<T>>,
-  { title, handle, isFatal = false, needsLeadership = false }: Handling<T>,
+  handling: Handling<T>,
 ): Observable<T> =>
   defer(() => {
+    const { caller, ending$ } = life
     const inContext = captureContext()
     const givenUp$ = new Subject<void>()
     let isGivenUp = false
     let lastSeen = 0
     const end$ = ending$.pipe(ignoreElements())
-    const running = new Map<number, Subscription>()
+    const running = new Map<number, readonly [RunningTurn<T>, Subscription]>()
     let busySince: number | undefined
 
     /** Waits for the next commit of a backlog: a busy application would otherwise handle one in each turn of its event loop. */
@@ -53,40 +43,32 @@ export const handled = <T>(
       caller.tell('turns.settle', turn, settlement)
     }
 
-    function begin(value: T, turn: number, isBacklog: boolean, subscriber: Subscriber<T>): void {
+    function begin(given: GivenTurn<T>, subscriber: Subscriber<T>): void {
+      const [, , turn, isBacklog] = given
       lastSeen = turn
-      let settlement: Settlement = 'aborted'
-      const handler = new RunningHandler(title, () => settle(turn, settlement, isBacklog))
-      handler.giveUp = () => ((isGivenUp = true), givenUp$.next(), handler.end())
-      let hasBegun = false
-      function* run(): Sequence {
-        if (needsLeadership && !withdrawals.areKnown) yield withdrawals.known$
-        try {
-          const call = () => ((hasBegun = true), handler.call(() => handle(value)))
-          yield* settled(call, NEVER, (code) => boundary.runHandler(handler, code))
-          settlement = 'done'
-        } catch (error) {
-          if (isFatal) subscriber.error(error)
-          else settlement = { error: caller.errors.pack(error) }
-        }
-        handler.end()
-      }
+      const work = new RunningTurn(life, handling, given, {
+        subscriber,
+        settle: (settlement) => settle(turn, settlement, isBacklog),
+        giveUp: () => ((isGivenUp = true), givenUp$.next()),
+      })
       // The handler may end the subscription before it returns.
       const work$ = new Observable((own) => {
-        own.add(() => (running.delete(turn), hasBegun ? handler.abandon() : handler.end()))
+        own.add(() => (running.delete(turn), work.abandon()))
         subscriber.add(own)
-        running.set(turn, own)
-        return sequence(run, inContext).subscribe(own)
+        running.set(turn, [work, own])
+        return sequence((output) => work.run(output), inContext).subscribe(own)
       })
       work$.subscribe()
     }
 
     const value$ = new Observable<T>((subscriber) =>
       turn$.pipe(finalize(() => caller.tell('turns.dropAfter', lastSeen))).subscribe({
-        next: ([type, value, turn, isBacklog]) => {
-          if (type === 'value') subscriber.next(value)
-          else if (type === 'handle') begin(value, turn, isBacklog, subscriber)
-          else running.get(turn)?.unsubscribe()
+        next: (event) => {
+          if (event[0] === 'value') return subscriber.next(event[1])
+          if (event[0] === 'handle') return begin(event, subscriber)
+          const [work, subscription] = running.get(event[2]) ?? []
+          if (event[0] === 'abort') subscription?.unsubscribe()
+          else if (work !== undefined) work.isRecalled = true
         },
         error: (error: unknown) => subscriber.error(error),
         complete: () => subscriber.complete(),

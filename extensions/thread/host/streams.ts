@@ -17,20 +17,28 @@ import { FOR_CLIENT } from '../../../lib/support/clientMemory.ts'
 import { ALL_PARTS, ownerTest, type PartName } from '../../../lib/support/hiddenParts.ts'
 import type { BackupOptions } from '../../../lib/types/node.ts'
 import type { ConsumeOptions, FollowOptions } from '../../../lib/types/streams.ts'
-import { asReader, asRemote } from '../../../node/streams/feed.ts'
+import { asReader, asRemote, type CommitBatch } from '../../../node/streams/feed.ts'
 import type { Callee } from '../link/callee.ts'
 import { briefOf, type Recode } from '../link/shapes.ts'
 import { Encoded } from '../link/values/crossing.ts'
+import { pack } from '../link/values/packed.ts'
 import { RULES } from '../link/values/parts.ts'
 import { abortable, type AnyReplica } from './calls.ts'
-import type { Turns } from './turns.ts'
+import type { Offer, Turns } from './turns.ts'
 
 /** How often a view that holds back a value looks whether the application has the one before. */
 const POLL_MS = 5
 
+/** A page of the log is smaller, but its results have no such limit. */
+const BATCH_BYTES = 2 ** 20
+
 /** The members whose streams need more than a copy of each value. */
 export function streamsOf(node: AnyReplica, callee: Callee, turns: Turns, recode: Recode) {
   const poll$ = interval(POLL_MS).pipe(share())
+  const offerOf = ({ commits, ...batch }: CommitBatch<object>): Offer => ({
+    ...batch,
+    packed: pack(commits, recode, BATCH_BYTES),
+  })
   return {
     commits$: node.commits$.pipe(map((commit) => briefOf(recode(commit)))),
     status$: node.status$.pipe(changedFields),
@@ -66,7 +74,9 @@ export function streamsOf(node: AnyReplica, callee: Callee, turns: Turns, recode
         const own = part ? { ...options, [ALL_PARTS]: ownerTest(part) } : options
         const handled$ = node.consume(
           name,
-          asRemote((commit: object) => handle(recode(commit))),
+          asRemote((commit: object, batch?: CommitBatch<object>) =>
+            handle(recode(commit), batch && offerOf(batch)),
+          ),
           own,
         )
         return (isWatched ? handled$ : asUnwatched(handled$)).pipe(map(recode))

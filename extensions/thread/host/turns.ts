@@ -7,17 +7,24 @@ import {
   mergeMap,
   NEVER,
   Observable,
+  take,
   tap,
   throwError,
 } from 'rxjs'
+import type { CommitBatch } from '../../../node/streams/feed.ts'
 import type { Callee } from '../link/callee.ts'
 import type { Paced, Settlement, Turn } from '../link/shapes.ts'
+import type { Packed } from '../link/values/packed.ts'
 import type { Withdrawals } from './withdrawals.ts'
 
 /** A paced stream runs ahead of its reader by this many values or bytes. */
 const AHEAD = { values: 256, bytes: 2 ** 20 }
 
-type Run<T> = (handle: (value: T) => Observable<never>) => Observable<T>
+/** A batch whose values are ready to cross. */
+export type Offer = Omit<CommitBatch<unknown>, 'commits'> & { readonly packed: Packed }
+
+type Handler<T> = (value: T, offer?: Offer) => Observable<never>
+type Run<T> = (handle: Handler<T>) => Observable<T>
 
 const withThen = <T>(source$: Observable<T>, end$: Observable<unknown> = source$): Observable<T> =>
   Object.assign(source$, { then: (resolve: () => void) => firstValueFrom(end$).then(resolve) })
@@ -25,6 +32,7 @@ const withThen = <T>(source$: Observable<T>, end$: Observable<unknown> = source$
 /** Lets the node wait for code that runs in the application. */
 export class Turns {
   readonly #open = new Map<number, AsyncSubject<Settlement>>()
+  readonly #offers = new Map<number, Offer>()
   /** The turns of a stream that the application has just left. */
   #left: readonly number[] = []
   #last = 0
@@ -42,6 +50,11 @@ export class Turns {
     settled$?.next(settlement)
     settled$?.complete()
     this.#isSettling = false
+  }
+
+  /** The application has handled one value of a batch, and goes on with the next. */
+  advance(turn: number): void {
+    this.#offers.get(turn)?.advance()
   }
 
   /** A turn that was on its way to a stream which the application has left never begins, so nobody else would settle it. */
@@ -71,16 +84,25 @@ export class Turns {
    * The node aborts the Observable of a handler, and waits for its promise. Only the application sees which of them it is,
    * so this handler returns both.
    */
-  #handlerFor<T>(emit: (turn: Turn<T>) => void): (value: T) => Observable<never> {
-    return (value) => {
+  #handlerFor<T>(emit: (turn: Turn<T>) => void): Handler<T> {
+    return (value, offer) => {
       const [turn, settled$] = this.#begin()
-      emit(['handle', value, turn, this.#isSettling])
+      const withdraw = (type: 'abort' | 'recall'): void => {
+        this.withdrawals.add()
+        emit([type, null, turn])
+      }
+      const event = ['handle', value, turn, this.#isSettling] as const
+      emit(offer === undefined ? event : [...event, offer.packed])
+      if (offer !== undefined) this.#offers.set(turn, offer)
+      const held = offer?.held$.pipe(take(1)).subscribe(() => withdraw('recall'))
+      const close = (): void => (this.#offers.delete(turn), held?.unsubscribe())
+      settled$.subscribe(close)
       const end$ = settled$.pipe(
         mergeMap((it) => {
           if (typeof it === 'string') return it === 'done' ? EMPTY : NEVER
           return throwError(() => this.callee.errors.unpack(it.error))
         }),
-        tap({ unsubscribe: () => (this.withdrawals.add(), emit(['abort', null, turn])) }),
+        tap({ unsubscribe: () => (close(), withdraw('abort')) }),
       )
       return withThen(end$, settled$)
     }

@@ -3,6 +3,7 @@ import type { Codec } from '../../../lib/codec.ts'
 import type { Index, Millis, Term } from '../../../lib/protocol/types.ts'
 import type { Applied } from '../../../lib/types/node.ts'
 import type { Errors, Thrown } from './errors.ts'
+import type { Packed } from './values/packed.ts'
 
 /** What the application tells the thread before the replica starts. */
 export interface Setup {
@@ -26,11 +27,14 @@ export interface Facts {
   readonly needsOriginals: boolean
 }
 
-/** An event of a stream whose handler runs in the application. That ends each turn with `settle`. */
+/**
+ * An event of a stream whose handler runs in the application. That ends each turn with `settle`. A batch has the value and
+ * those that may follow it in the same turn, each after an `advance`, until a `recall`.
+ */
 export type Turn<T> =
   | readonly [type: 'value', value: T]
-  | readonly [type: 'handle', value: T, turn: number, isBacklog: boolean]
-  | readonly [type: 'abort', value: null, turn: number]
+  | readonly [type: 'handle', value: T, turn: number, isBacklog: boolean, batch?: Packed]
+  | readonly [type: 'abort' | 'recall', value: null, turn: number]
 
 export type Settlement = 'done' | 'aborted' | { readonly error: Thrown }
 

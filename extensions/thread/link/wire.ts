@@ -9,6 +9,7 @@ export interface Wire {
 
 /** The application's end. */
 export interface CallerWire extends Wire {
+  inNextTurn(work: () => void): void
   /** Blocks until the node's thread replies. Returns `undefined` if that thread has ended, or after so many milliseconds. */
   awaitReply(timeout?: number): Uint8Array | undefined
   /** Receives the frames that wait. */
@@ -81,6 +82,7 @@ export function callerWire({ frames, replies, counters }: Ports): CallerWire {
   const whileOpen = probe()
   return {
     atEndOfTurn,
+    inNextTurn: (work) => void setImmediate(work),
     post: (frame) => (send(frames, frame), count(counters, ACTIONS)),
     listen(receive) {
       frames.on('message', (frame: Uint8Array) => {

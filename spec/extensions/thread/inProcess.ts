@@ -55,6 +55,7 @@ export function handleOf(
   const caller = new Caller(
     {
       atEndOfTurn: later ?? atEndOfTurn,
+      inNextTurn: later ?? setImmediate,
       post: toNode.post,
       listen: (receive) =>
         (toApplication.receive = (frame) => ((received += weightOf(frame)), receive(frame))),
