@@ -1,6 +1,6 @@
 // How a process that ends with an error tells its peers so, although its event loop never runs again.
-import { writeSync } from 'node:fs'
 import { filter, fromEvent, merge, share, type Observable } from 'rxjs'
+import { callHere } from '../../disk/calls.ts'
 import type { SocketLike } from '../../net/connection.ts'
 import type { ConnectionFailure } from '../../net/failure.ts'
 
@@ -37,11 +37,8 @@ interface TlsInternals {
 export function alertIfBusy(socket: SocketLike): void {
   const { encrypted, _handle } = socket as TlsInternals
   if (encrypted !== true || socket.writableLength === 0) return
-  try {
-    writeSync(_handle?.fd ?? -1, PLAIN_ALERT)
-  } catch {
-    // The socket is full, or this platform does not show its descriptor.
-  }
+  // This fails if the socket is full, or if the platform does not show its descriptor.
+  callHere('write', [_handle?.fd ?? -1, PLAIN_ALERT])
 }
 
 /** Whether the alert of `alertIfBusy` has ended a connection. Damaged bytes give other errors. */
