@@ -101,6 +101,21 @@ it('a slow database gets 64 queries at a time', async () => {
   expect(seen).toEqual(seen.map(() => ['x', 'xy']))
 })
 
+it('a live query of a database runs again if a command was applied while it ran', async () => {
+  const world = new Servers()
+  const slowly = (answer: unknown) =>
+    new Promise((resolve) => world.clock.schedule(() => resolve(answer), 100))
+  const server = world.add().start((machine) => ({
+    query: (key) => slowly(machine.query!(key)) as never,
+  }))
+  await server.append('x')
+  const seen = collect(server.node.liveQuery('list'))
+  await world.advance(50)
+  await server.append('y')
+  await world.advance(5_000, 50)
+  expect(seen.at(-1)).toBe('xy')
+})
+
 describe('without pureQueries, a live query sees', () => {
   it('a part that changes its state in place', () => {
     const list = {
