@@ -24,7 +24,7 @@ const OF_CLUSTERS = [
 function specsNear({ setting = {} }: Mutant): readonly string[] {
   if (setting.spec !== undefined) return [setting.spec]
   if (setting.replicas !== undefined) return ['extensions/replica/']
-  return setting.indexes ? ['lib/table/'] : OF_CLUSTERS
+  return setting.indexes ? ['lib/table/', 'node/machines/reducer/indexes'] : OF_CLUSTERS
 }
 
 /** The arguments of Vitest for the tests of a stage that are near a defect. */
