@@ -29,10 +29,10 @@ export const beginPoll = (turn: Turn, name: Name): Turn =>
 export const askNow = (turn: Turn, name: Name): Turn => setPoll(turn, name, { askedAt: -Infinity })
 
 export const waited = ({ state, at }: Turn, name: Name): Millis =>
-  at - state.comparison.polls[name].since
+  at - state.comparison.polls[name]!.since
 
 export const isDue = ({ state, at }: Turn, name: Name, pause = ASK_AGAIN_MS): boolean =>
-  at - state.comparison.polls[name].askedAt >= pause
+  at - state.comparison.polls[name]!.askedAt >= pause
 
 /** Silence says nothing about the peers while this server is cut off, so their time begins anew. */
 export function awaitContact(turn: Turn, name: Name): Turn {

@@ -18,7 +18,7 @@ import { ASK_MS } from './state/comparison.ts'
 export function transferIfUnready(turn: Turn): Turn {
   const { state } = turn
   const { role, config, comparison, commitIndex } = state
-  const isCounting = comparison.polls.unready.since !== Infinity
+  const isCounting = comparison.polls.unready!.since !== Infinity
   // The time begins anew after a transfer that fails, because no follower can propose during one.
   if (role.type !== 'leader' || role.transfer !== undefined || !yieldsLeadership(state))
     return isCounting ? setPoll(turn, 'unready', { since: Infinity }) : turn

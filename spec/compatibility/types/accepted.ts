@@ -50,4 +50,12 @@ const SINCE_08: Accepted = {
   ],
 }
 
-export const ACCEPTED = { '0.7': SINCE_08, '0.8': {} } satisfies Partial<Record<Release, Accepted>>
+const SINCE_09: Accepted = {
+  '`behavesLike` gains a value with each release that adds a behaviour': [
+    'rxraft RaftOptions.behavesLike breaks users',
+  ],
+}
+
+export const ACCEPTED = { '0.7': SINCE_08, '0.8': SINCE_09 } satisfies Partial<
+  Record<Release, Accepted>
+>

@@ -16,7 +16,7 @@ export interface Comparison {
   /** The latest checks at which the machine has begun a manifest. */
   readonly checks: readonly Check[]
   readonly peers: ReadonlyMap<NodeId, Peer>
-  readonly polls: Readonly<Record<(typeof POLLS)[number], Poll>>
+  readonly polls: Polls
   /** Some server has had a failure or a conflict. Until then there is nothing to compare. */
   readonly isAlert: boolean
   /** While it is set, this server answers no reads and gives no results. */
@@ -58,6 +58,9 @@ const POLLS = [
   'repair',
   'unready',
 ] as const
+
+/** `unready` is always there, but a program of 0.8 makes this type without it. */
+type Polls = Readonly<Record<Exclude<(typeof POLLS)[number], 'unready'>, Poll> & { unready?: Poll }>
 
 /** A request that is repeated until it has its answers (`comparison/poll.ts`). */
 export interface Poll {
