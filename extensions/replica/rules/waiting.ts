@@ -272,7 +272,7 @@ function forMembers(state: ReplicaState): Waiting | undefined {
     return waiting(
       'catching-up',
       'this replica cannot write: its disk is full or hangs, it lacks file descriptors, or a repair is under way',
-      'Wait for a repair to end. Otherwise its log says which: free space, check the disk, or raise `ulimit -n`',
+      'Its log says which. Free space, check the disk, raise `ulimit -n`, or wait for the repair to end',
     )
   if (saved.isNewcomer) {
     const { unsteady = [] } = latestLead(state) ?? {}
