@@ -78,7 +78,7 @@ export function takeCensus(
     const hasChanged = Math.abs(reading.used - last.used) >= STEP * reading.size
     return hasChanged && of.applied() !== last.applied && scheduler.now() >= last.dueAt
   }
-  const census$ = (reading: Reading) => {
+  const inSlices = (reading: Reading) => {
     const [{ used, size }, applied] = [reading, of.applied()!]
     const steps = census(of.machine, of.state(), size, isNear(reading))
     let work = 0
@@ -92,7 +92,8 @@ export function takeCensus(
     }
     return interval(SLICE_MS, scheduler).pipe(
       startWith(0),
-      takeWhile(() => of.applied() !== undefined),
+      map(() => of.applied()),
+      takeWhile((index) => index !== undefined),
       map(slice),
       takeWhile((result) => result === undefined, true),
       filter((result) => result !== undefined),
@@ -101,7 +102,10 @@ export function takeCensus(
     )
   }
   return connect((reading$) =>
-    merge(reading$.pipe(filter(isDue), exhaustMap(census$), tap(keep), ignoreElements()), reading$),
+    merge(
+      reading$.pipe(filter(isDue), exhaustMap(inSlices), tap(keep), ignoreElements()),
+      reading$,
+    ),
   )
 }
 

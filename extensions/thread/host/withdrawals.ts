@@ -24,7 +24,8 @@ import type { AnyReplica } from './calls.ts'
  * aborted turn, and a pause of the node. The same count follows over the link, behind all that the event has caused.
  */
 export class Withdrawals {
-  readonly sent$ = new BehaviorSubject(0)
+  readonly #sent$ = new BehaviorSubject(0)
+  readonly sent$ = this.#sent$.asObservable()
   readonly #counted$ = new Subject<number>()
   #isLeader = false
   #hasPaused = false
@@ -45,7 +46,7 @@ export class Withdrawals {
       .pipe(switchMap((count) => sure$.pipe(ignoreElements(), endWith(count))))
       .subscribe((count) => {
         this.#hasPaused = false
-        this.sent$.next(count)
+        this.#sent$.next(count)
       })
     node.role$
       .pipe(

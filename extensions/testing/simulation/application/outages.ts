@@ -94,7 +94,10 @@ function* demandProgress({ stage, callers }: ClusterRun): Script {
         switchMap(() => node.query(['ledger', null], { timeout: CALL_MS })),
       )
       const next = (): void => void results.set(id, undefined)
-      calls.set(id, call$.subscribe({ next, error: (it) => results.set(id, messageOf(it)) }))
+      calls.set(
+        id,
+        call$.subscribe({ next, error: (it: unknown) => results.set(id, messageOf(it)) }),
+      )
     }
     return `${id} gives ${results.get(id) ?? 'no result'}`
   }

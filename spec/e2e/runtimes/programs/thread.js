@@ -1,5 +1,6 @@
 // Prints why `startThread` refuses, and follows its advice.
 import process from 'node:process'
+import { URL } from 'node:url'
 import { replica } from 'rxraft/replica'
 import { startThread } from 'rxraft/thread'
 
