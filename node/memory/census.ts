@@ -118,6 +118,7 @@ export function* census(
   const whole = yield* count(wholeStates(machine, state), 2 * size, false)
   if (!isNear) return { whole, bytes: undefined }
   const declared = declaredUses(machine, state)
+  if (declared === undefined && mayHideData(machine, state)) return { whole, bytes: MOSTLY * size }
   return {
     whole,
     bytes: (declared ? sumOf(declared) : yield* count(state, MOSTLY * size, true)).bytes,
@@ -133,4 +134,12 @@ function wholeStates({ parts, snapshot }: Whole, state: unknown): unknown[] {
   if (parts === undefined || state === undefined) return snapshot ? [] : [state]
   const states = state as Readonly<Record<string, unknown>>
   return Object.keys(parts).flatMap((name) => wholeStates(parts[name]!, states[name]))
+}
+
+/** A machine has `snapshot` for a class, whose private fields no count can see. So its memory counts as the cluster's. */
+function mayHideData({ parts, snapshot }: Whole, state: unknown): boolean {
+  if (typeof state !== 'object' || state === null) return false
+  if (parts === undefined) return snapshot !== undefined && declaredUses(state, state) === undefined
+  const states = state as Readonly<Record<string, unknown>>
+  return Object.keys(parts).some((name) => mayHideData(parts[name]!, states[name]))
 }

@@ -60,6 +60,16 @@ it('a count ends once it shows that the state takes much of the memory', () => {
   expect(bytes! / 1e5).toBeCloseTo(1, 1)
 })
 
+const hooked = { ...plain, snapshot: () => [], restore: () => 0 }
+
+it.each([
+  ['a machine with `snapshot`', hooked, {}, true],
+  ['a part with `snapshot`', combine({ app: hooked }), { app: {} }, true],
+  ['a plain part beside coordination', whole, whole.initial, false],
+])("the state of %s counts as the cluster's only if it can hide data", (_, machine, state, is) => {
+  expect(taken(machine, state).bytes! >= 1e9 / 4).toBe(is)
+})
+
 it('a count runs no getter', () => {
   const state = {
     text: 'x'.repeat(1000),
