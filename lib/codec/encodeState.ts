@@ -2,7 +2,7 @@
 import { isInstance, isPlainObject, prototypeOf } from '../protocol/support/values.ts'
 import { isReserved, WHOLE_FIELDS } from './encode.ts'
 import { WHOLE_DEPTH } from './format.ts'
-import { objectLeaf, primitiveLeaf, UNFIT } from './leaves.ts'
+import { objectLeaf, primitiveLeaf, roughBytes, UNFIT } from './leaves.ts'
 import { pack, packWithPointers, Raw } from './msgpackr.ts'
 import { Pointers } from './pointers.ts'
 import type { Detach } from './tables.ts'
@@ -14,8 +14,12 @@ export function encodeState(value: unknown, detach?: Detach): Uint8Array {
   return packWhole(value) ?? writeInParts(value, detach)
 }
 
-function packWhole(value: unknown): Uint8Array | undefined {
-  const { fitted, hasRepeats } = fit(value)
+/** Whether there is memory to pack so many bytes and objects. */
+type Fits = (bytes: number, objects: number) => boolean
+
+/** Returns `undefined` for a value that msgpackr cannot pack whole, or that does not fit. */
+export function packWhole(value: unknown, fits: Fits = () => true): Uint8Array | undefined {
+  const { fitted, hasRepeats } = fit(value, fits)
   if (fitted === UNFIT) return undefined
   // Pointers cost msgpackr time for every object, so it writes them only where they prove necessary.
   return hasRepeats ? packWithPointers(fitted) : pack(fitted, 'state')
@@ -23,17 +27,24 @@ function packWhole(value: unknown): Uint8Array | undefined {
 
 function writeInParts(value: unknown, detach: Detach | undefined): Uint8Array {
   const pointers = new Pointers()
-  return pointers.withTargets(new Writer('state', 'state', false, pointers, detach).write(value))
+  const bytes = new Writer('state', 'state', false, pointers, detach).write(value)
+  return pointers.numbering()(bytes)
 }
 
 /** The list of all objects is garbage before msgpackr begins. */
-function fit(value: unknown): { readonly fitted: unknown; readonly hasRepeats: boolean } {
-  const fitter = new Fitter()
+function fit(
+  value: unknown,
+  fits: Fits,
+): { readonly fitted: unknown; readonly hasRepeats: boolean } {
+  const fitter = new Fitter(fits)
   return { fitted: fitter.fit(value, 0), hasRepeats: fitter.hasRepeats }
 }
 
 /** A value that needs more copies, or the copy of a longer list or map, is written part by part, which needs none. */
 const MAX_COPIES = 8192
+
+/** The fitter asks after so many bytes whether they fit. */
+const STEP_BYTES = 256 * 1024
 
 /** Unlike a descriptor, this makes no object. */
 const { __lookupGetter__: getterOf, hasOwnProperty } = Object.prototype as {
@@ -49,8 +60,16 @@ class Fitter {
   readonly #copies = new Map<object, unknown>()
   /** By depth, the containers of the present value. */
   readonly #open: object[] = []
+  #bytes = 0
+  #nextStep = STEP_BYTES
+
+  constructor(private readonly fits: Fits) {}
 
   fit(value: unknown, depth: number): unknown {
+    if ((this.#bytes += roughBytes(value)) > this.#nextStep) {
+      if (!this.fits(this.#bytes, this.#seen.size)) return UNFIT
+      this.#nextStep = this.#bytes + STEP_BYTES
+    }
     if (typeof value !== 'object') return primitiveLeaf(value, 'state')
     if (value === null) return null
     if (this.#seen.has(value) || this.#copies.has(value)) return this.#again(value, depth)

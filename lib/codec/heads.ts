@@ -30,6 +30,8 @@ define(WIDTHS, FORM.map16, KIND.map, [2, 4])
 /** By kind: about the most bytes of memory for a value, without its data and its parts. */
 const MEMORY = [16, 200, 24, 200, 72, 72]
 
+export class EndOfBytes extends RangeError {}
+
 /** Steps from value to value without decoding any. */
 export class Heads {
   form = 0
@@ -66,7 +68,7 @@ export class Heads {
       if (isNumber) size = 4
       this.tag = size === 0 ? -1 : readUnsigned(this.bytes, this.at, isNumber ? 4 : 1)
     } else if (kind === KIND.binary) this.hasBinary = true
-    if (!(this.at + size <= this.end)) throw new RangeError('the bytes end within a value')
+    if (!(this.at + size <= this.end)) throw new EndOfBytes('the bytes end within a value')
     if (form === FORM.unused) throw new TypeError(`unknown first byte ${form} of a value`)
     if (kind < KIND.list) this.at += size
     return kind

@@ -38,6 +38,12 @@ export function objectLeaf(value: object, purpose: Purpose): Raw | undefined {
     : new Raw(extensionHead(EXT.binary, 1 + bytes.length).concat(kind), bytes)
 }
 
+/** About the bytes that a value takes, without its parts. */
+export function roughBytes(value: unknown): number {
+  if (typeof value === 'string') return 4 + value.length
+  return typeof value === 'object' && ArrayBuffer.isView(value) ? 4 + value.byteLength : 4
+}
+
 /** Decodes the data of an extension, by its type. */
 export const LEAF_DECODERS = new Map<number, (data: Uint8Array) => unknown>([
   [EXT.date, decodeDate],

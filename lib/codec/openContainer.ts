@@ -9,9 +9,11 @@ export interface OpenContainer {
   readonly container: object
   /** The names of the parts. `undefined` for arrays, sets and maps. */
   readonly keys: readonly string[] | undefined
-  /** Whether each name is written before its part. */
+  /** Whether each name is written before its part. Without `keys`, the parts are names. */
   readonly isNamed: boolean
   readonly parts: Readonly<Record<PropertyKey, unknown>>
+  /** A large map or set is not copied into `parts`. These give them, in turns. */
+  readonly sources: readonly Iterator<unknown>[] | undefined
   readonly size: number
   /** Parts that were begun. */
   nextPart: number

@@ -26,18 +26,23 @@ export class Reader {
   /** The number of the next value, if pointers refer to it. */
   #number: number | undefined
   #hasTable = false
-  readonly #targets = new Map<number, unknown>()
+  /** By their numbers. These count up from 1, so an array takes a third of the memory of a map. */
+  readonly #targets: unknown[] = []
   readonly #records = new Map<number, RecordShape>()
   /** By the number of a target. */
   readonly #shapes = new Map<number, RecordShape>()
+  /** Where the value or the field begins that is being read. */
+  protected stepStart = 0
 
   constructor(
-    protected readonly heads: Heads,
+    protected heads: Heads,
     private readonly purpose: Purpose,
     private readonly detached?: Detached,
   ) {}
 
+  /** After `EndOfBytes`, it can go on from `stepStart` with other `heads`. */
   read(): unknown {
+    this.#number = undefined
     const value = this.#readAll()
     const left = this.heads.end - this.heads.at
     if (left > 0) throw new TypeError(`${left} unexpected bytes after the value`)
@@ -46,6 +51,7 @@ export class Reader {
 
   #readAll(): unknown {
     for (;;) {
+      this.stepStart = this.heads.at
       let open = this.#open
       if (open?.isNamed === true) open.name = this.#name()
       let value = this.#next()
@@ -115,7 +121,7 @@ export class Reader {
 
   #begin(container: ContainerBuilder): unknown {
     if (this.#number !== undefined) {
-      this.#targets.set(this.#number, container.value)
+      this.#targets[this.#number] = container.value
       this.#number = undefined
     }
     if (container.left > 0) this.#open = container
@@ -204,7 +210,7 @@ export class Reader {
     this.#number = number
     const value = this.#next()
     // `#begin` has already stored a container under its number.
-    if (this.#number !== undefined) this.#targets.set(number, value)
+    if (this.#number !== undefined) this.#targets[number] = value
     this.#number = undefined
     return value
   }
@@ -213,7 +219,7 @@ export class Reader {
     // A table hashes its rows, and a few pointers can stand for billions of values.
     if (this.#hasTable && this.purpose === 'message')
       throw new TypeError('a message with a table has a pointer')
-    if (this.#targets.has(number)) return this.#targets.get(number)
+    if (number in this.#targets) return this.#targets[number]
     throw new TypeError(`no value has the number ${number}`)
   }
 

@@ -5,9 +5,10 @@ import { TableLoader, type TableInternals } from '../table/table.ts'
 import { encodeState } from './encodeState.ts'
 import { EXT } from './format.ts'
 import { tag } from './heads.ts'
+import { encodeWithin, type LongPiece, type Spare } from './longPieces.ts'
 import { CompactReader } from './restore/compactReader.ts'
 import { SharedTexts } from './restore/sharedTexts.ts'
-import { TABLE_FORM } from './tables.ts'
+import { TABLE_FORM, type Detach } from './tables.ts'
 
 /** A piece ends after about this many bytes of rows. */
 export const PIECE_BYTES = 32 * 1024
@@ -22,27 +23,43 @@ type RowsPiece = [table: number, indexes: readonly string[], ...keysAndRows: unk
  * are valid until the next call of any encoder.
  */
 export const encodePiece = (piece: unknown): IterableIterator<Uint8Array> =>
-  withTables(piece, [], { count: 0 })
+  withTables<never>(piece, [], { count: 0 }, encodeState)
 
-function* withTables(
+/** Gives the same pieces, and needs little more memory than is spare. */
+export const encodeLongPiece = (
+  piece: unknown,
+  spare: (() => Spare) | undefined,
+): IterableIterator<Uint8Array | LongPiece> =>
+  spare === undefined
+    ? encodePiece(piece)
+    : withTables(piece, [], { count: 0 }, (value, detach) => encodeWithin(spare, value, detach))
+
+function* withTables<Long extends LongPiece>(
   value: unknown,
   head: readonly number[],
   numbered: { count: number },
-): Generator<Uint8Array, void, void> {
+  encode: (value: unknown, detach: Detach) => Uint8Array | Long,
+): Generator<Uint8Array | Long, void, void> {
   const numbers = new Map<MarkedTable, number>()
-  const bytes = encodeState(value, (table) => {
+  const bytes = encode(value, (table) => {
     if (!numbers.has(table)) numbers.set(table, numbered.count++)
     return numbers.get(table)!
   })
   if (head.length === 0 && numbers.size === 0) return yield bytes
-  const kept = new Uint8Array(head.length + bytes.length)
-  kept.set(head)
-  kept.set(bytes, head.length)
+  const kept = 'parts' in bytes ? bytes : joined(head, bytes)
   for (const [table, number] of numbers) {
     // Rows may have tables too.
-    for (const rows of piecesOfRows(table, number)) yield* withTables(rows, ROWS_HEAD, numbered)
+    for (const rows of piecesOfRows(table, number))
+      yield* withTables<never>(rows, ROWS_HEAD, numbered, encodeState)
   }
   yield kept
+}
+
+function joined(head: readonly number[], bytes: Uint8Array): Uint8Array {
+  const both = new Uint8Array(head.length + bytes.length)
+  both.set(head)
+  both.set(bytes, head.length)
+  return both
 }
 
 /** An empty table has one piece too. */
@@ -75,16 +92,41 @@ function roughSize(value: unknown): number {
   return size
 }
 
+/** What `decodePart` has done with its bytes. */
+export interface Progress {
+  readonly pieces: readonly unknown[]
+  /** The other bytes must come again, before further ones. */
+  readonly used: number
+  /** So many bytes are the least with which it could go on. */
+  readonly wanted: number
+}
+
 /** Decodes what `encodePiece` has yielded, in the same order. */
 export class PieceDecoder {
   readonly #tables = new Map<unknown, TableLoader>()
   readonly #texts = new SharedTexts()
+  #open: { readonly reader: CompactReader; readonly hasRows: boolean } | undefined
 
   /** Returns the piece of the machine, or none for rows. */
   decode(bytes: Uint8Array): readonly unknown[] {
-    const hasRows = ROWS_HEAD.every((byte, i) => byte === bytes[i])
-    const start = hasRows ? ROWS_HEAD.length : 0
-    const value = new CompactReader(bytes.subarray(start), this.#tables, this.#texts).read()
+    return this.decodePart(bytes, bytes.length).pieces
+  }
+
+  /** Gets the first of the bytes that are `left` of a piece. So the bytes of a long piece need not all be in memory. */
+  decodePart(bytes: Uint8Array, left: number): Progress {
+    const isFirst = this.#open === undefined
+    const { reader, hasRows } = this.#open ?? {
+      reader: new CompactReader(left, this.#tables, this.#texts),
+      hasRows: ROWS_HEAD.every((byte, i) => byte === bytes[i]),
+    }
+    this.#open = undefined
+    const read = reader.readPart(bytes, isFirst && hasRows ? ROWS_HEAD.length : 0, left)
+    if ('value' in read) return { pieces: this.#end(read.value, hasRows), used: left, wanted: 0 }
+    this.#open = { reader, hasRows }
+    return { pieces: [], ...read }
+  }
+
+  #end(value: unknown, hasRows: boolean): readonly unknown[] {
     this.#texts.endPiece(hasRows)
     if (!hasRows) {
       if (this.#tables.size > 0) this.#tables.clear()

@@ -3,29 +3,33 @@ import { isInstance, isPlainObject, prototypeOf } from '../protocol/support/valu
 import { fieldsOfError, fieldsOfPattern, tagWithFields } from './extraFields.ts'
 import { EXT, FORM, MAX_DEPTH, MAX_HOLES, type Purpose } from './format.ts'
 import { BEFORE_MAP, listHead, mapHead, tag, u32 } from './heads.ts'
-import { objectLeaf, primitiveLeaf, UNFIT } from './leaves.ts'
+import { objectLeaf, primitiveLeaf, roughBytes, UNFIT } from './leaves.ts'
 import { checkMemory, limit, ownMemory, tooLarge } from './memory.ts'
 import { offsetOf, pack, Raw, type Append, type Place } from './msgpackr.ts'
 import { notReplicable, tooDeep, type OpenContainer } from './openContainer.ts'
-import type { Pointers } from './pointers.ts'
+import type { Seen } from './pointers.ts'
 import { Records } from './records.ts'
 import { partsOfTable, TABLE_FORM, type Detach } from './tables.ts'
 
 /** Beyond this, a look ahead costs less than writing up to the limit. */
 const SMALL_MEMORY = 1024 * 1024
 
+/** Of a state, a longer map or set is written without a copy of its entries. */
+const MAX_COPIED = 4096
+
 /**
  * Gives msgpackr a value part by part, or refuses it. It keeps the open containers in a list of its own, so the depth
  * of a value does not depend on the stack. This list is also the path of a value that is refused.
  */
 export class Writer {
-  /** In a state, the result of each `toJSON`. */
-  readonly #results: Map<object, unknown> | undefined
   readonly #records = new Records()
   #append!: Append
   #start!: Place
   /** Where the latest head begins. */
   #offset = 0
+  /** The bytes of the earlier parts, and about those that the present one can still take. */
+  #before = 0
+  #room = Infinity
   #open: OpenContainer | undefined
   #holes = 0
   #memory = 0
@@ -35,34 +39,53 @@ export class Writer {
     private readonly purpose: Purpose,
     private readonly name: string,
     private readonly isRequest: boolean,
-    private readonly pointers?: Pointers,
+    private readonly pointers?: Seen,
     private readonly detach?: Detach,
-  ) {
-    if (purpose === 'state') this.#results = new Map()
-  }
+    /** In a state, the result of each `toJSON`. */
+    private readonly results = purpose === 'state' ? new Map<object, unknown>() : undefined,
+  ) {}
 
   write(value: unknown): Uint8Array {
     this.#root = value
-    const parts = new Raw([], undefined, (append, start) => this.#walk(value, append, start))
-    return pack(parts, this.purpose)
+    return this.#pack(true)
   }
 
-  #walk(value: unknown, append: Append, start: Place): void {
-    this.#append = append
-    this.#start = start
-    this.#put(value)
+  /** Yields the same bytes, about `size` at a time. Each part is valid until the next call of any encoder. */
+  *writeParts(value: unknown, size: number): Generator<Uint8Array> {
+    this.#root = value
+    do {
+      this.#room = size
+      const part = this.#pack(this.#before === 0)
+      this.#before += part.length
+      yield part
+    } while (this.#open !== undefined)
+  }
+
+  #pack(isFirst: boolean): Uint8Array {
+    const walk = (append: Append, start: Place): void => {
+      this.#append = append
+      this.#start = start
+      if (isFirst) this.#put(this.#root)
+      this.#walk()
+    }
+    return pack(new Raw([], undefined, walk), this.purpose)
+  }
+
+  #walk(): void {
     for (let open = this.#open; open !== undefined; open = this.#open) {
       if (open.nextPart === open.size) {
         this.#open = open.parent
         continue
       }
+      if (this.#room <= 0) return
       const at = open.nextPart++
-      if (open.keys === undefined) this.#putItem(open.parts, at)
-      else {
-        const key = open.keys[at]!
-        if (open.isNamed) this.#putKey(key)
-        this.#put(open.parts[key])
-      }
+      const { keys, parts, sources } = open
+      if (keys !== undefined) {
+        if (open.isNamed) this.#putKey(keys[at])
+        this.#put(parts[keys[at]!])
+      } else if (open.isNamed) this.#putKey(parts[at])
+      else if (sources === undefined) this.#putItem(parts, at)
+      else this.#put(sources[at % sources.length]!.next().value)
     }
   }
 
@@ -73,13 +96,14 @@ export class Writer {
     this.#raw(tag(EXT.undefined, 1))
   }
 
-  #putKey(key: string): void {
+  #putKey(key: unknown): void {
     if (key === '__proto__') this.#raw(tag(EXT.proto))
     else this.#put(key)
   }
 
   #put(value: unknown): void {
     if (this.isRequest) this.#count(value)
+    this.#room -= roughBytes(value)
     if (typeof value === 'object' && value !== null) return this.#putObject(value)
     const leaf = primitiveLeaf(value, this.purpose)
     if (leaf !== UNFIT) return this.#append(leaf)
@@ -109,10 +133,10 @@ export class Writer {
     if (ArrayBuffer.isView(value)) throw this.#refusal(nameOf(value))
     if (isTable(value)) return this.#putTable(value)
     if (isInstance(value, Map)) return this.#putMap(value)
-    if (isInstance(value, Set)) return this.#putList(value, tag(EXT.set), [...value])
-    const result = hasJson(value) ? (this.#results?.get(value) ?? value.toJSON()) : value
+    if (isInstance(value, Set)) return this.#putSet(value)
+    const result = hasJson(value) ? (this.results?.get(value) ?? value.toJSON()) : value
     if (result !== value) {
-      this.#results?.set(value, result)
+      this.results?.set(value, result)
       return this.#put(result)
     }
     const isState = this.purpose === 'state'
@@ -138,9 +162,23 @@ export class Writer {
 
   #putMap(map: ReadonlyMap<unknown, unknown>): void {
     const parts: unknown[] = []
-    for (const [key, item] of map) parts.push(key, item)
-    this.#raw([...BEFORE_MAP[this.purpose], ...mapHead(parts.length / 2)], map)
-    this.#begin(map, undefined, false, parts, parts.length)
+    const sources = this.#isLarge(map, Map) ? [map.keys(), map.values()] : undefined
+    if (sources === undefined) for (const [key, item] of map) parts.push(key, item)
+    const size = sources === undefined ? parts.length / 2 : map.size
+    this.#raw([...BEFORE_MAP[this.purpose], ...mapHead(size)], map)
+    this.#begin(map, undefined, false, parts, 2 * size, sources)
+  }
+
+  #putSet(set: ReadonlySet<unknown>): void {
+    if (!this.#isLarge(set, Set)) return this.#putList(set, tag(EXT.set), [...set])
+    this.#raw(tag(EXT.set).concat(listHead(set.size)), set)
+    this.#begin(set, undefined, false, [], set.size, [set.values()])
+  }
+
+  /** A subclass may yield other entries than it has. */
+  #isLarge(collection: { readonly size: number }, type: { readonly prototype: unknown }): boolean {
+    if (this.purpose !== 'state' || prototypeOf(collection) !== type.prototype) return false
+    return collection.size > MAX_COPIED && Reflect.ownKeys(collection).length === 0
   }
 
   #putList(container: object, before: readonly number[], items: readonly unknown[]): void {
@@ -152,33 +190,33 @@ export class Writer {
   /** Writes the own fields of an object, as `structuredClone` does. */
   #putFields(value: object): void {
     const keys = Object.keys(value)
-    if (this.purpose === 'state') this.#putRecord(value, keys)
-    else {
-      if (keys.length === 0 || isInstance(value, String)) this.#checkFields(value)
-      this.#raw(mapHead(keys.length))
-    }
-    this.#begin(value, keys, this.purpose !== 'state', value)
+    const isState = this.purpose === 'state'
+    if (!isState && (keys.length === 0 || isInstance(value, String))) this.#checkFields(value)
+    this.#begin(value, keys, !isState, value)
+    if (isState) this.#putRecord(value, keys)
+    else this.#raw(mapHead(keys.length))
   }
 
   #putRecord(value: object, keys: readonly string[]): void {
-    if (prototypeOf(value) !== null) return this.#putKeys(value, keys, keys, listHead)
+    if (prototypeOf(value) !== null)
+      return void this.#putKeys(value, keys, keys, listHead(keys.length))
     // Earlier releases read this form as an ordinary object: the longest head, and a first field that the next overwrites.
-    const names = [...keys.slice(0, 1), ...keys]
-    this.#putKeys(value, ['', '', ...keys], names, (size) => [FORM.list32, ...u32(size)])
-    if (keys.length > 0) this.#append(null)
+    const parts = keys.length === 0 ? [] : [keys[0], ...keys, null]
+    const head = [FORM.list32, ...u32(Math.max(0, parts.length - 1))]
+    if (this.#putKeys(value, ['', '', ...keys], parts, head) && keys.length > 0) this.#append(null)
   }
 
-  /** Objects with the same `shape` share their keys. */
+  /** Objects with the same `shape` share their keys. Returns whether it is known, or else begins `parts` before the values. */
   #putKeys(
     value: object,
     shape: readonly string[],
-    keys: readonly string[],
-    headOf: typeof listHead,
-  ): void {
+    parts: readonly unknown[],
+    head: readonly number[],
+  ): boolean {
     const known = this.#records.find(shape)
-    if (known !== undefined) return this.#raw([known], value)
-    this.#raw([...tag(EXT.record, this.#records.add(shape)), ...headOf(keys.length)], value)
-    for (const key of keys) this.#putKey(key)
+    this.#raw(known ? [known] : [...tag(EXT.record, this.#records.add(shape)), ...head], value)
+    if (known === undefined) this.#begin(value, undefined, true, parts, parts.length)
+    return known !== undefined
   }
 
   #raw(head: readonly number[], owner?: object, data?: Uint8Array): void {
@@ -187,7 +225,7 @@ export class Writer {
   }
 
   readonly #noteOffset = (_: Append, place: Place): void => {
-    this.#offset = offsetOf(place, this.#start)
+    this.#offset = this.#before + offsetOf(place, this.#start)
   }
 
   /** Refuses objects whose content is not in their fields, such as a Promise or a `String` object. */
@@ -203,6 +241,7 @@ export class Writer {
     isNamed: boolean,
     parts: object,
     size = keys!.length,
+    sources?: OpenContainer['sources'],
   ): void {
     const parent = this.#open
     const depth = parent === undefined ? 1 : parent.depth + 1
@@ -214,6 +253,7 @@ export class Writer {
       keys,
       isNamed,
       parts: parts as OpenContainer['parts'],
+      sources,
       size,
       nextPart: 0,
     }

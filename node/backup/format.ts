@@ -2,6 +2,7 @@ import { ConfigError, messageOf } from '../../lib/protocol/errors.ts'
 import { LATEST_LEVEL } from '../../lib/protocol/additions/levels/levels.ts'
 import { readU32, writeU32 } from '../../lib/protocol/support/integers.ts'
 import { msgpack, structuredCodec } from '../../lib/codec.ts'
+import type { LongPiece } from '../../lib/codec/longPieces.ts'
 import type { Parcel } from '../machines/common/outbox.ts'
 import { loadFacts, restoreFacts, withParcels } from '../machines/common/travel.ts'
 import type { SavedFacts } from '../machines/common/ways.ts'
@@ -55,12 +56,20 @@ export class BackupWriter {
   }
 
   frame(body: Uint8Array): Uint8Array {
-    const bytes = new Uint8Array(FRAME_HEAD + body.length)
-    writeU32(bytes, 0, body.length)
-    writeU32(bytes, 4, crc32(body))
-    writeU32(bytes, 8, crc32(bytes.subarray(0, 8)))
+    const bytes = withHead(new Uint8Array(FRAME_HEAD + body.length), body.length, crc32(body))
     bytes.set(body, FRAME_HEAD)
     return this.#hashed(bytes)
+  }
+
+  /** The head has the checksum, so it reads the body twice. During the first time it yields empty bytes, for pauses. */
+  *longFrame(body: LongPiece): Generator<Uint8Array> {
+    let crc = 0
+    for (const part of body.parts()) {
+      crc = crc32(part, crc)
+      yield new Uint8Array()
+    }
+    yield this.#hashed(withHead(new Uint8Array(FRAME_HEAD), body.length, crc))
+    for (const part of body.parts()) yield this.#hashed(new Uint8Array(part))
   }
 
   end(): Uint8Array {
@@ -71,6 +80,13 @@ export class BackupWriter {
     this.#hash.update(bytes)
     return bytes
   }
+}
+
+function withHead(frame: Uint8Array, length: number, crc: number): Uint8Array {
+  writeU32(frame, 0, length)
+  writeU32(frame, 4, crc)
+  writeU32(frame, 8, crc32(frame.subarray(0, 8)))
+  return frame
 }
 
 /** Reads a whole backup, checks it, and keeps nothing. Rejects with `InvalidBackup`, and with errors of the source. */

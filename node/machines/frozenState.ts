@@ -1,3 +1,4 @@
+import type { Spare } from '../../lib/codec/longPieces.ts'
 import type { Index } from '../../lib/protocol/types.ts'
 import type { SavedFacts } from './common/ways.ts'
 import type { SnapshotPieces } from './reducer/chunks.ts'
@@ -13,6 +14,8 @@ export type FrozenState = {
   | {
       readonly machine: 'reducer'
       readonly pieces: SnapshotPieces
+      /** Absent where memory is not measured. */
+      readonly spare?: (() => Spare) | undefined
       readonly facts: SavedFacts
       readonly form: Form | undefined
     }

@@ -15,15 +15,15 @@ import {
 import type { MonoTypeOperatorFunction, SchedulerLike } from 'rxjs'
 import type { Index } from '../../lib/protocol/types.ts'
 import { declaredUses } from '../../lib/support/memoryUses.ts'
-import { count, type Count } from './count.ts'
+import { count } from './count.ts'
 import { MOSTLY } from './mark.ts'
 import type { Reading } from './memoryWatch.ts'
 import { sumOf } from './stateUses.ts'
 
 /** What a state takes. */
 export interface Census {
-  /** What a snapshot encodes in one piece. Tables, and machines with `snapshot`, have small pieces. */
-  readonly whole: Count
+  /** The objects that a snapshot encodes in one piece. Tables, and machines with `snapshot`, have small pieces. */
+  readonly objects: number
   /** Counted only near the limit, and only as far as it shows whose memory this is. */
   readonly bytes: number | undefined
 }
@@ -33,10 +33,9 @@ interface Counted {
   readonly state: () => unknown
   /** `undefined` during a restore, which must be able to drop the old state. */
   readonly applied: () => Index | undefined
-  readonly heapLimit: number
 }
 
-/** Below this share of the heap, every state has room for its snapshot. */
+/** Below this share of the memory, every state has room for its snapshot. */
 const SAFE_SHARE = 1 / 3
 /** A census holds until the memory has changed by this share. */
 const STEP = 1 / 100
@@ -44,24 +43,18 @@ const SLICE_MS = 5
 /** The next census waits for so many times the work of the last. */
 const REST = 20
 
-/** The encoder remembers each object of a piece, in a set that may just have doubled. */
-const OBJECT_BYTES = 100
-/** Its buffers grow, and are copied. */
-const COPIES = 4
+/** To keep shared objects shared, the encoder notes each object of a piece in 28 bytes, and a shared one in 16 more. */
+const OBJECT_BYTES = 44
 /** A shorter log frees too little to end the refusals. */
 const LEAST_LOG = 1 / 32
 
-/** The heap that a snapshot needs beside the state. */
+/** The memory that a snapshot needs beside the state. */
 export const reserveOf = (census: Census | undefined): number =>
-  OBJECT_BYTES * (census?.whole.objects ?? 0)
+  OBJECT_BYTES * (census?.objects ?? 0)
 
-/** A log that takes more of the container than is left should give way to a snapshot, if that fits. */
-export function logLimit(census: Census | undefined, reading: Reading): number | undefined {
-  const { kind, isHigh, used, size, room } = reading
-  const fits =
-    census !== undefined && COPIES * census.whole.bytes < Math.max(LEAST_LOG * size, size - used)
-  return kind === 'container' && isHigh && fits ? Math.max(LEAST_LOG * size, room) : undefined
-}
+/** A log that takes more of the container than is left should give way to a snapshot. */
+export const logLimit = ({ kind, isHigh, size, room }: Reading): number | undefined =>
+  kind === 'container' && isHigh ? Math.max(LEAST_LOG * size, room) : undefined
 
 /** Counts the state in slices, whenever that could change a decision. A small heap or an idle server needs none. */
 export function takeCensus(
@@ -74,7 +67,7 @@ export function takeCensus(
   const isDue = (reading: Reading): boolean => {
     if (of.applied() === undefined) return false
     if (isNear(reading) && !last.isNear) return scheduler.now() >= last.dueAt
-    if (!isNear(reading) && reading.heap + reading.reserve < SAFE_SHARE * of.heapLimit) return false
+    if (!isNear(reading) && reading.used + reading.reserve < SAFE_SHARE * reading.size) return false
     const hasChanged = Math.abs(reading.used - last.used) >= STEP * reading.size
     return hasChanged && of.applied() !== last.applied && scheduler.now() >= last.dueAt
   }
@@ -115,14 +108,13 @@ export function* census(
   size: number,
   isNear: boolean,
 ): Generator<void, Census> {
-  const whole = yield* count(wholeStates(machine, state), 2 * size, false)
-  if (!isNear) return { whole, bytes: undefined }
+  const { objects } = yield* count(wholeStates(machine, state), 2 * size, false)
+  if (!isNear) return { objects, bytes: undefined }
   const declared = declaredUses(machine, state)
-  if (declared === undefined && mayHideData(machine, state)) return { whole, bytes: MOSTLY * size }
-  return {
-    whole,
-    bytes: (declared ? sumOf(declared) : yield* count(state, MOSTLY * size, true)).bytes,
-  }
+  if (declared === undefined && mayHideData(machine, state))
+    return { objects, bytes: MOSTLY * size }
+  const { bytes } = declared ? sumOf(declared) : yield* count(state, MOSTLY * size, true)
+  return { objects, bytes }
 }
 
 interface Whole {

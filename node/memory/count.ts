@@ -4,7 +4,7 @@ import { isObject } from '../../lib/results/search.ts'
 import { declaredUses } from '../../lib/support/memoryUses.ts'
 import { containerOf } from './samples.ts'
 
-export interface Count {
+interface Count {
   readonly bytes: number
   readonly objects: number
 }

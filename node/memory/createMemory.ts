@@ -13,16 +13,15 @@ import {
 import type { Observable, SchedulerLike } from 'rxjs'
 import type { Event } from '../../lib/protocol/events.ts'
 import { bytesAfter } from '../../lib/protocol/log.ts'
-import { serversOf } from '../../lib/protocol/members.ts'
 import type { State } from '../../lib/protocol/state.ts'
 import type { MemoryUsage } from '../../lib/types/toolTypes.ts'
 import type { MachineDriver } from '../machines/driver.ts'
 import type { Reporting } from '../notices/notices.ts'
 import { logLimit, reserveOf, takeCensus, type Census } from './census.ts'
 import { DataOfMachine } from './dataOfMachine.ts'
-import { gaugeOfProcess, SHARES_HOST, withContainer } from './gauge.ts'
+import { fullLevel, gaugeOfProcess, processesOf, withContainer } from './gauge.ts'
 import { bytesBesideState, describeLargest, describeOwn, type Holdings } from './largest.ts'
-import { fullLevel, MemoryWatch, type Reading } from './memoryWatch.ts'
+import { MemoryWatch, type Reading } from './memoryWatch.ts'
 import { reportRoom, roomOf, withNotices } from './reportMemory.ts'
 
 interface Settings extends Reporting {
@@ -56,8 +55,8 @@ export function createMemory(
   const gauge = options.scheduler === undefined ? gaugeOfProcess(() => processes) : undefined
   const data = new DataOfMachine(machine, driver)
   const applied = () => {
-    const { snapshots, appliedIndex, catchUp, members } = dispatcher().state
-    if (SHARES_HOST in options) processes = Math.max(1, serversOf(members).length)
+    const { snapshots, appliedIndex, catchUp } = dispatcher().state
+    processes = processesOf(options, dispatcher().state)
     return catchUp === 'done' && snapshots.restoring === undefined ? appliedIndex : undefined
   }
   const holdings = () => {
@@ -86,15 +85,14 @@ export function createMemory(
     first(Boolean, false),
   )
   const state = () => driver.reducer?.view().state
-  const counted = { machine, applied, state, heapLimit: gauge?.limits.heap ?? Infinity }
   const reading$ = (watch?.reading$ ?? EMPTY).pipe(
-    takeCensus(counted, scheduler, (latest) => (census = latest)),
+    takeCensus({ machine, applied, state }, scheduler, (latest) => (census = latest)),
     withNotices(notices, (it) => whoHas(it, holdings(), held()), refuseWhenFull, data.ownLimit),
   )
   // Only `grows` makes the other servers act on it. A machine in a thread declares that once it is open.
   const isReported$ = isFull$.pipe(switchMap((isFull) => (isFull ? declared$ : of(false))))
   const room$ = combineLatest([reading$.pipe(startWith(undefined)), isReported$]).pipe(
-    map(([it, says]) => roomOf(refuseWhenFull ? it : undefined, says, it && logLimit(census, it))),
+    map(([it, says]) => roomOf(refuseWhenFull ? it : undefined, says, it && logLimit(it))),
   )
   return {
     watch: refuseWhenFull ? watch : undefined,

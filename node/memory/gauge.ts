@@ -1,4 +1,6 @@
 // Asks V8 what a server's memory holds.
+import { serversOf } from '../../lib/protocol/members.ts'
+import type { State } from '../../lib/protocol/state.ts'
 import { containerBytes, heapLimit } from '../../lib/support/memory.ts'
 import { collectSoon } from './collect.ts'
 import { collectorOfProcess } from './collector.ts'
@@ -27,8 +29,18 @@ export interface Gauge {
 /** What Node.js needs beside heap and buffers: stacks, threads and the allocator. */
 const NATIVE_BYTES = 48 * 2 ** 20
 
+/** V8 can end a smaller heap from 80 % on, even while it is idle: see docs/internals/memory.md. */
+const SMALL_HEAP = 96 * 2 ** 20
+
+/** The shares of its limits from which a server warns, and is full. */
+export const highLevel = (heap: number): number => (heap < SMALL_HEAP ? 0.65 : 0.7)
+export const fullLevel = (heap: number): number => (heap < SMALL_HEAP ? 0.75 : 0.9)
+
 /** An option of `raft()` for `sameHost`: all members share this container. */
 export const SHARES_HOST: unique symbol = /* @__PURE__ */ Symbol.for('rxraft.sharesHost')
+
+export const processesOf = (options: object, { members }: Pick<State, 'members'>): number =>
+  SHARES_HOST in options ? Math.max(1, serversOf(members).length) : 1
 
 /** The application, as the thread of its node sees it. */
 export interface OtherThread {

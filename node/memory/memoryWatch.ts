@@ -1,18 +1,12 @@
 import { defer, Observable, of, Subject, take } from 'rxjs'
 import type { Index, Millis } from '../../lib/protocol/types.ts'
 import type { MemoryUsage } from '../../lib/types/toolTypes.ts'
-import type { Gauge, Sizes, Usage } from './gauge.ts'
+import { fullLevel, highLevel, type Gauge, type Sizes, type Usage } from './gauge.ts'
 import { BELOW, markAfter, MOSTLY, RELEASE, UNKNOWN } from './mark.ts'
 
 /** V8 gives up about here. */
 export const LAST = 0.97
 const CRITICAL = 0.94
-/** V8 can end a smaller heap from 80 % on, even while it is idle: see docs/internals/memory.md. */
-const SMALL_HEAP = 96 * 2 ** 20
-
-/** The shares of its limits from which a server warns, and is full. */
-const highLevel = (heap: number): number => (heap < SMALL_HEAP ? 0.65 : 0.7)
-export const fullLevel = (heap: number): number => (heap < SMALL_HEAP ? 0.75 : 0.9)
 
 /** Bytes a millisecond: more than commands can add. */
 const MAX_GROWTH = 200_000
@@ -25,7 +19,7 @@ export interface Watched {
   held(): number | undefined
   /** The store has none. */
   readonly hasApplication: boolean
-  /** The heap that a snapshot needs beside the state. */
+  /** The memory that a snapshot needs beside the state. */
   reserve(): number
   /** Whether the gate could refuse the kind of data of which the state has these bytes. */
   canRefuse(bytes: number): boolean
@@ -38,7 +32,6 @@ export interface Reading extends MemoryUsage {
   readonly applied: Index
   /** The most that an entry has added to the heap, on average since the last collection but one. */
   readonly perEntry: number
-  readonly heap: number
   /** What `limit` leaves for a snapshot. */
   readonly reserve: number
   /** The memory is high, and the cluster's data takes little of it. */
@@ -181,7 +174,8 @@ export class MemoryWatch {
 
   #shareOf({ heap, container }: Sizes): number {
     const { limits } = this.gauge
-    return Math.max((heap + this.server.reserve()) / limits.heap, container / limits.container)
+    const reserve = this.server.reserve()
+    return Math.max((heap + reserve) / limits.heap, (container + reserve) / limits.container)
   }
 
   #emit(sizes: Sizes, applied: Index, young = 0): Reading {
@@ -192,13 +186,10 @@ export class MemoryWatch {
 
   #reading(sizes: Sizes, applied: Index, young = 0): Reading {
     const { limits } = this.gauge
-    const reserves = {
-      heap: Math.min(this.server.reserve(), this.#level * limits.heap),
-      container: 0,
-    }
-    const isHeap = (sizes.heap + reserves.heap) / limits.heap >= sizes.container / limits.container
-    const kind = isHeap ? 'heap' : 'container'
-    const limitOf = (of: keyof Sizes): number => Math.round(this.#level * limits[of] - reserves[of])
+    const reserve = this.server.reserve()
+    const kind = (sizes.heap + reserve) / limits.heap >= this.#shareOf(sizes) ? 'heap' : 'container'
+    const limitOf = (of: keyof Sizes): number =>
+      Math.max(0, Math.round(this.#level * limits[of] - reserve))
     const roomIn = (of: keyof Sizes): number => Math.floor(limitOf(of) - sizes[of])
     const isHigh = this.#high.isPassed || this.#full.isPassed
     return {
@@ -211,8 +202,7 @@ export class MemoryWatch {
       room: Math.min(roomIn('heap') - young, roomIn('container')),
       applied,
       perEntry: this.#perEntry,
-      heap: sizes.heap,
-      reserve: reserves[kind],
+      reserve,
       isOwn:
         isHigh &&
         this.server.hasApplication &&

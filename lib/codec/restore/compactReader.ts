@@ -1,6 +1,6 @@
 import { HOLE, ListBuilder, type ContainerBuilder, type RecordShape } from '../builders.ts'
 import { FIRST_RECORD, FORM } from '../format.ts'
-import { Heads, KIND, readUnsigned } from '../heads.ts'
+import { EndOfBytes, Heads, readUnsigned } from '../heads.ts'
 import { Reader } from '../reader.ts'
 import type { Detached } from '../tables.ts'
 import { exactShape, MAX_EXACT_FIELDS } from './exactShapes.ts'
@@ -9,6 +9,11 @@ import type { SharedTexts } from './sharedTexts.ts'
 /** First bytes of MessagePack. */
 const [NULL, TRUE, UINT8, UINT32] = [0xc0, 0xc3, 0xcc, 0xce]
 
+const NO_BYTES = /* @__PURE__ */ new Uint8Array(0)
+
+/** The value, or how many bytes were used and how many of the others the next step needs at least. */
+type Read = { readonly value: unknown } | { readonly used: number; readonly wanted: number }
+
 /**
  * Reads a piece of a snapshot into values that are as small as those of the running state. It builds each in its final
  * form, because one piece can be the whole state.
@@ -16,17 +21,31 @@ const [NULL, TRUE, UINT8, UINT32] = [0xc0, 0xc3, 0xcc, 0xce]
 export class CompactReader extends Reader {
   /** Each item takes a byte, so heads that announce more than this lie. */
   #itemsLeft: number
-  readonly #numbers: DataView
+  #numbers!: DataView
 
   constructor(
-    bytes: Uint8Array,
+    length: number,
     detached: Detached,
     private readonly texts: SharedTexts,
   ) {
+    super(new Heads(NO_BYTES, 0, 0), 'state', detached)
+    this.#itemsLeft = length
+  }
+
+  /** Reads on from `start`. The piece has `left` bytes from the first of `bytes` on. */
+  readPart(bytes: Uint8Array, start: number, left: number): Read {
     const view = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
-    super(new Heads(view, 0, view.length), 'state', detached)
-    this.#itemsLeft = view.length
+    this.heads = new Heads(view, start, view.length)
     this.#numbers = new DataView(view.buffer, view.byteOffset, view.length)
+    try {
+      const value = this.read()
+      if (left === view.length) return { value }
+    } catch (error) {
+      if (!(error instanceof EndOfBytes) || left === view.length) throw error
+      const { at, size } = this.heads
+      return { used: this.stepStart, wanted: at + (size || 0) - this.stepStart }
+    }
+    throw new TypeError(`${left - view.length} unexpected bytes after the value`)
   }
 
   protected override leaf(start: number): unknown {
@@ -59,17 +78,26 @@ export class CompactReader extends Reader {
   }
 }
 
-/** Whether the next values are all numbers, and not all of them small integers. */
+/** The most bytes of a number. */
+const NUMBER_BYTES = 9
+
+/** Whether the next values are all numbers, and not all of them small integers. It judges by those that have arrived. */
 function areFractions({ bytes, at, end }: Heads, count: number): boolean {
   const heads = new Heads(bytes, at, end)
   let hasFraction = false
-  for (let i = 0; i < count; i++) {
-    if (heads.next() !== KIND.scalar) return false
-    if (heads.form >= FIRST_RECORD && heads.form < FORM.float32) return false
-    hasFraction ||= heads.form === FORM.float64
+  for (let i = 0; i < count && heads.at < end; i++) {
+    const form = bytes[heads.at]!
+    if (!isNumber(form)) return false
+    hasFraction ||= form === FORM.float64
+    if (heads.at + NUMBER_BYTES > end) break
+    heads.next()
   }
   return hasFraction
 }
+
+/** Small whole numbers, those with a head, and small negative ones. */
+const isNumber = (form: number): boolean =>
+  form < FIRST_RECORD || (form >= FORM.float32 && form < FORM.fix1) || form >= 0xe0
 
 /** Reserves no spare slots. */
 class ExactListBuilder extends ListBuilder {

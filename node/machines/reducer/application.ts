@@ -11,6 +11,7 @@ import {
 } from '../../../lib/protocol/errors.ts'
 import { versionIn } from '../../../lib/protocol/entries/upgrades.ts'
 import type { Codec } from '../../../lib/codec.ts'
+import type { Spare } from '../../../lib/codec/longPieces.ts'
 import { fingerprintOf, mayHaveFingerprints } from '../../../lib/table/fingerprint.ts'
 import type { Machine } from '../../../lib/types/machine.ts'
 import type { Applied } from '../../../lib/types/node.ts'
@@ -66,7 +67,7 @@ export interface Application<Q, A> extends Required<Snapshots> {
   readonly dropState: (error: Error) => void
   /** That error, while the state is dropped. */
   readonly dropped: Error | undefined
-  /** The length of the piece that the restore has begun to read, and has yet to decode. */
+  /** The bytes that the restore will decode in its next step. */
   readonly pendingBytes: number
   /** The pieces of the present state. */
   readonly pieces: () => SnapshotPieces
@@ -78,7 +79,8 @@ interface ApplicationOptions {
   readonly onStateAlone?: (index: Index) => void
   readonly versionCheck?: VersionCheck
   readonly recordsForms?: boolean
-  readonly heapWarning?: Pick<HeapWarning, 'onLargePiece' | 'onEntry'> | undefined
+  readonly heapWarning?: Pick<HeapWarning, 'onEntry'> | undefined
+  readonly spare?: (() => Spare) | undefined
   readonly report?: (code: string, message: string) => void
 }
 
@@ -339,7 +341,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     const form = this.form()
     const pieces = this.pieces()
     const facts = piecesOf(this.#facts, { ...this.#probe(), ...(form && { form }) })
-    const encoder = new ChunkEncoder(concatPieces(facts, pieces))
+    const encoder = new ChunkEncoder(concatPieces(facts, pieces), this.options.spare)
     const next: Capture['next'] = (give, fail) => encoder.next(give, fail)
     return { position: this.#position, next, close: () => encoder.close() }
   }
@@ -358,8 +360,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
       )
     }
     if (offset === 0 || this.#restoring === undefined) {
-      const decoder = new ChunkDecoder(this.options.heapWarning?.onLargePiece)
-      this.#restoring = { mark, decoder, factsReader: new FactsReader() }
+      this.#restoring = { mark, decoder: new ChunkDecoder(), factsReader: new FactsReader() }
       this.#finishing = undefined
     }
     const restoring = this.#restoring

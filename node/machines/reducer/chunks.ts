@@ -1,6 +1,7 @@
 import { LENGTH_BYTES } from '../../../lib/protocol/batch.ts'
 import { readU32, writeU32 } from '../../../lib/protocol/support/integers.ts'
-import { encodePiece, PieceDecoder } from '../../../lib/codec/statePieces.ts'
+import type { LongPiece, Spare } from '../../../lib/codec/longPieces.ts'
+import { encodeLongPiece, PieceDecoder } from '../../../lib/codec/statePieces.ts'
 
 /** Bytes of a chunk. */
 const CHUNK_BYTES = 256 * 1024
@@ -16,14 +17,19 @@ export type SnapshotPieces = Iterable<unknown> | AsyncIterable<unknown>
 export class ChunkEncoder {
   readonly #iterator: Iterator<unknown> | AsyncIterator<unknown>
   /** What is left of the latest piece, which has several parts if it has tables. */
-  #encoded: Iterator<Uint8Array> | undefined
+  #encoded: Iterator<Uint8Array | LongPiece, undefined> | undefined
+  /** What is left of a long piece. */
+  #parts: Iterator<Uint8Array, undefined> | undefined
   #bytes = new Uint8Array(0)
   /** Encoded bytes that no chunk contains yet are between `#start` and `#end`. */
   #start = 0
   #end = 0
   #isDone = false
 
-  constructor(pieces: SnapshotPieces) {
+  constructor(
+    pieces: SnapshotPieces,
+    private readonly spare?: () => Spare,
+  ) {
     this.#iterator =
       Symbol.iterator in pieces ? pieces[Symbol.iterator]() : pieces[Symbol.asyncIterator]()
   }
@@ -61,18 +67,29 @@ export class ChunkEncoder {
       this.#isDone = true
       return
     }
-    this.#encoded = encodePiece(value)
+    this.#encoded = encodeLongPiece(value, this.spare)
     this.#appendEncoded()
   }
 
   /** Returns whether the latest piece had another part. */
   #appendEncoded(): boolean {
-    const piece = this.#encoded?.next().value as Uint8Array | undefined
+    const part = this.#parts?.next().value
+    if (part !== undefined) return this.#appendBytes(part)
+    this.#parts = undefined
+    const piece = this.#encoded?.next().value
     if (piece === undefined) return false
-    this.#reserve(LENGTH_BYTES + piece.length)
+    this.#reserve(LENGTH_BYTES)
     writeU32(this.#bytes, this.#end, piece.length)
-    this.#bytes.set(piece, this.#end + LENGTH_BYTES)
-    this.#end += LENGTH_BYTES + piece.length
+    this.#end += LENGTH_BYTES
+    if (!('parts' in piece)) return this.#appendBytes(piece)
+    this.#parts = piece.parts()
+    return true
+  }
+
+  #appendBytes(bytes: Uint8Array): true {
+    this.#reserve(bytes.length)
+    this.#bytes.set(bytes, this.#end)
+    this.#end += bytes.length
     return true
   }
 
@@ -88,59 +105,69 @@ export class ChunkEncoder {
   }
 }
 
-/** Decodes the pieces of a state from chunks of bytes. */
+/** Decodes the pieces of a state from chunks of bytes. A long piece is decoded as its chunks arrive. */
 export class ChunkDecoder {
   readonly #decoder = new PieceDecoder()
-  /** The beginning of a piece that continues in the next chunk, with its length. */
+  /** What has arrived of a length or a piece that continues in the next chunk, and is not decoded yet. */
   #part = new Uint8Array(0)
   #size = 0
-  /** Bytes that `#part` needs: its length first, then the whole piece. */
+  /** Bytes that `#part` needs for the next step. */
   #wanted = LENGTH_BYTES
+  /** Bytes of the present piece that are not decoded yet, once its length is known. */
+  #left: number | undefined
 
-  constructor(private readonly onLargePiece?: (bytes: Uint8Array) => void) {}
-
-  /** The length of the piece that continues in the next chunk. */
+  /** The bytes that the next step decodes at once. */
   get pendingBytes(): number {
-    return this.#wanted - LENGTH_BYTES
+    return this.#left === undefined ? 0 : this.#wanted
   }
 
   /** Returns the pieces that end in this chunk. */
   decode(bytes: Uint8Array): unknown[] {
     const pieces: unknown[] = []
     for (let at = 0; at < bytes.length;) {
-      const end = this.#size === 0 ? endOfPiece(bytes, at) : Infinity
+      const isBetween = this.#size === 0 && this.#left === undefined
+      const end = isBetween ? endOfPiece(bytes, at) : Infinity
       if (end <= bytes.length) {
         pieces.push(...this.#decoder.decode(bytes.subarray(at + LENGTH_BYTES, end)))
         at = end
       } else {
         const more = bytes.subarray(at, at + this.#wanted - this.#size)
         at += more.length
-        if (this.#extendPart(more)) pieces.push(...this.#finishPart())
+        this.#extendPart(more)
+        while (this.#size === this.#wanted) pieces.push(...this.#decodePart())
       }
     }
     return pieces
   }
 
-  /** Returns whether the part is now complete, and needs `#finishPart`. */
-  #extendPart(more: Uint8Array): boolean {
-    if (this.#part.length < this.#wanted) {
+  #extendPart(more: Uint8Array): void {
+    const size = this.#size + more.length
+    // A damaged length must not reserve memory for bytes that never come.
+    if (this.#part.length < size) {
       const part = this.#part.subarray(0, this.#size)
-      this.#part = new Uint8Array(2 * this.#wanted)
+      this.#part = new Uint8Array(Math.min(this.#wanted, 8 * size))
       this.#part.set(part)
     }
     this.#part.set(more, this.#size)
-    this.#size += more.length
-    if (this.#size === LENGTH_BYTES) this.#wanted = endOfPiece(this.#part, 0)
-    return this.#size === this.#wanted
+    this.#size = size
   }
 
-  #finishPart(): readonly unknown[] {
-    const bytes = this.#part.subarray(LENGTH_BYTES, this.#size)
-    if (bytes.length > CHUNK_BYTES) this.onLargePiece?.(bytes)
-    const pieces = this.#decoder.decode(bytes)
-    if (this.#part.length > CHUNK_BYTES) this.#part = new Uint8Array(0)
-    this.#size = 0
-    this.#wanted = LENGTH_BYTES
+  #decodePart(): readonly unknown[] {
+    const bytes = this.#part.subarray(0, this.#size)
+    if (this.#left === undefined) {
+      this.#left = readU32(bytes, 0)
+      this.#size = 0
+      this.#wanted = Math.min(this.#left, CHUNK_BYTES)
+      return []
+    }
+    const { pieces, used, wanted } = this.#decoder.decodePart(bytes, this.#left)
+    this.#size -= used
+    if (this.#part.length > CHUNK_BYTES && used > 0) this.#part = bytes.slice(used)
+    else this.#part.copyWithin(0, used, bytes.length)
+    this.#left = this.#left - used || undefined
+    // The names of a large object are read in one step, which begins again until they have all arrived.
+    const next = Math.max(CHUNK_BYTES, wanted, 2 * this.#size)
+    this.#wanted = this.#left === undefined ? LENGTH_BYTES : Math.min(this.#left, next)
     return pieces
   }
 }

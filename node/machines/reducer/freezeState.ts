@@ -1,4 +1,5 @@
 import { Observable } from 'rxjs'
+import type { Spare } from '../../../lib/codec/longPieces.ts'
 import { saveFacts } from '../common/travel.ts'
 import type { FrozenState } from '../frozenState.ts'
 import type { Application } from './application.ts'
@@ -11,6 +12,7 @@ type Source = Pick<Application<never, unknown>, 'view' | 'facts' | 'pieces' | 'f
 export const freezeState = (
   application: Source,
   dropped$: Observable<Error>,
+  spare?: () => Spare,
 ): Observable<FrozenState> =>
   new Observable((subscriber) => {
     const { facts, current } = application
@@ -26,6 +28,7 @@ export const freezeState = (
       waitingAfter: facts.outbox.base,
       facts: saveFacts(facts),
       form: form && { ...form, partVersions: facts.partVersions },
+      spare,
       get pieces() {
         if (pieces instanceof Error) throw pieces
         return pieces

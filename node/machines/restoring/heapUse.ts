@@ -1,7 +1,8 @@
 import { Observable } from 'rxjs'
-import { gaugeOfProcess } from '../../memory/gauge.ts'
+import type { Spare } from '../../../lib/codec/longPieces.ts'
+import { fullLevel, gaugeOfProcess } from '../../memory/gauge.ts'
 
-/** What a restore and a replay know of their memory, in bytes. Each figure includes garbage. */
+/** What a snapshot, a restore and a replay know of their memory, in bytes. Each figure includes garbage. */
 export interface HeapUse {
   /** Where V8 ends the thread. */
   readonly limit: number
@@ -11,12 +12,14 @@ export interface HeapUse {
   lasting(): number
   /** The share of its container that the process would take with so many bytes more. */
   containerShare(more: number): number
+  readonly spare: () => Spare
   /** Emits soon after each full collection of garbage. It starts none, because V8 gives up after too many. */
   readonly collected$: Observable<void>
 }
 
-export function heapUseOfProcess(): HeapUse | undefined {
-  const gauge = gaugeOfProcess()
+/** The container is for so many `processes` like this one. */
+export function heapUseOfProcess(processes?: () => number): HeapUse | undefined {
+  const gauge = gaugeOfProcess(processes)
   if (gauge === undefined) return undefined
   return {
     limit: gauge.limits.heap,
@@ -26,6 +29,15 @@ export function heapUseOfProcess(): HeapUse | undefined {
     },
     lasting: () => gauge.read().heap,
     containerShare: (more) => (gauge.read().container + more) / gauge.limits.container,
+    spare() {
+      const [{ heap, container }, { limits }] = [gauge.read(), gauge]
+      const level = fullLevel(limits.heap)
+      return {
+        heap: level * limits.heap - heap,
+        container: level * limits.container - container,
+        heapLimit: limits.heap,
+      }
+    },
     collected$,
   }
 }

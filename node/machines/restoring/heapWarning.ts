@@ -4,7 +4,7 @@ import type { State } from '../../../lib/protocol/state.ts'
 import type { Step } from '../../../lib/protocol/turn.ts'
 import type { Index, Millis } from '../../../lib/protocol/types.ts'
 import type { Reporting } from '../../notices/notices.ts'
-import { growthOf, heapOfPiece, type Sample } from './forecast.ts'
+import { growthOf, type Sample } from './forecast.ts'
 import type { HeapUse } from './heapUse.ts'
 
 /** A start is in danger from this share of the heap on. */
@@ -16,9 +16,6 @@ const isInDanger = (taken: number, estimate: number): boolean =>
 
 /** The advice is this many times the need, and is repeated only when that has grown as much. */
 const MARGIN = 1.4
-
-/** A byte of a piece takes at most about this much heap. */
-const MAX_EXPANSION = 64
 
 /** A slice of a replay is judged by itself once it has applied so many entries, and has added this share of the heap. */
 const LONG_SLICE = { entries: 16, share: 0.15 }
@@ -86,17 +83,6 @@ export class HeapWarning {
       const estimate = taken + (grown / entries) * (log.lastIndex - index)
       if (isInDanger(taken / limit, estimate / limit)) this.#warn(estimate, 0)
     }
-  }
-
-  /** A large piece is decoded in one go, so nothing can be learned from its progress. */
-  readonly onLargePiece = (bytes: Uint8Array): void => {
-    const phase = this.#phase
-    if (phase === undefined) return
-    const taken = phase.latest?.heap ?? (phase.isDropped ? 0 : this.heap.lasting())
-    const most = NEEDED * this.heap.limit
-    if (taken + MAX_EXPANSION * bytes.length < most) return
-    const heap = heapOfPiece(bytes)
-    if (taken + heap >= most) this.#warn(taken + heap, heap / bytes.length)
   }
 
   end(): void {

@@ -5,6 +5,7 @@ import {
   type Subscriber,
   type Subscription,
 } from 'rxjs'
+import { ChangedInPlace } from '../../../lib/codec/changedInPlace.ts'
 import type { RaftError } from '../../../lib/protocol/errors.ts'
 import type { Event } from '../../../lib/protocol/events.ts'
 import type { SnapshotChunk, Step } from '../../../lib/protocol/turn.ts'
@@ -81,8 +82,11 @@ class SnapshotStreamer {
 
   findRefusal(): RaftError | undefined {
     const error = this.check()
-    if (error === undefined) return undefined
-    const { code, message } = error
+    if (error !== undefined) this.#report(error)
+    return error
+  }
+
+  #report({ code, message }: RaftError | ChangedInPlace): void {
     this.subscriber.next({
       type: 'notice',
       at: this.scheduler.now(),
@@ -90,7 +94,6 @@ class SnapshotStreamer {
       code,
       message,
     })
-    return error
   }
 
   onStep({ state, disk, restore, capture }: Step): void {
@@ -144,9 +147,17 @@ class SnapshotStreamer {
         if (capture === this.#capture) this.#emitChunk(capture, bytes, isLast)
       },
       (error) => {
-        if (capture === this.#capture) this.subscriber.error(error)
+        if (capture === this.#capture) this.#fail(error)
       },
     )
+  }
+
+  /** The log still has all entries, so a torn snapshot only has to be taken again. */
+  #fail(error: unknown): void {
+    if (!(error instanceof ChangedInPlace)) return this.subscriber.error(error)
+    this.stopCapture()
+    this.#report(error)
+    this.subscriber.next({ type: 'captureRefused', at: this.scheduler.now(), error })
   }
 
   #emitChunk({ position }: Capture, bytes: Uint8Array, isLast: boolean): void {

@@ -2,7 +2,7 @@ import { combine } from 'rxraft'
 import { coordination } from 'rxraft/coordination'
 import { Table } from 'rxraft/table'
 import { expect, it } from 'vitest'
-import { census, reserveOf, type Census } from '../../../node/memory/census.ts'
+import { census, type Census } from '../../../node/memory/census.ts'
 
 const many = <T>(length: number, make: (id: number) => T) =>
   Array.from({ length }, (_, id) => make(id))
@@ -40,8 +40,8 @@ it.each([
   ['a Map with its own pieces', { ...plain, snapshot: () => [] }, new Map(pairs), 0],
   ['a Map in a part', whole, { app: { rows: new Map(pairs) } }, 1],
   ['a state that is dropped', whole, undefined, 0],
-])('the snapshot of %s needs room for its objects outside tables', (_, machine, state, mb) => {
-  expect(reserveOf(taken(machine, state)) / 1e6).toBeCloseTo(mb, 1)
+])('the snapshot of %s needs room for its objects outside tables', (_, machine, state, each) => {
+  expect(taken(machine, state).objects / 10_000).toBeCloseTo(each, 1)
 })
 
 const texts = many(1000, (id) => [id, 'x'.repeat(id === 500 ? 1e6 : 1000)] as const)

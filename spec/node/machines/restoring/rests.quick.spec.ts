@@ -20,6 +20,7 @@ function scene(lasting: number) {
       used: () => lasting,
       lasting: () => lasting,
       containerShare: () => 0,
+      spare: () => ({ heap: 100, container: 100, heapLimit: 100 }),
       collected$: NEVER,
     },
   }
