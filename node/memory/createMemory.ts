@@ -87,6 +87,8 @@ export function createMemory(
   const state = () => driver.reducer?.view().state
   const reading$ = (watch?.reading$ ?? EMPTY).pipe(
     takeCensus({ machine, applied, state }, scheduler, (latest) => (census = latest)),
+    // A small state is counted at once, in time for the first warning.
+    map((it) => watch!.withOwner(it)),
     withNotices(notices, (it) => whoHas(it, holdings(), held()), refuseWhenFull, data.ownLimit),
   )
   // Only `grows` makes the other servers act on it. A machine in a thread declares that once it is open.

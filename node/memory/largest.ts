@@ -11,7 +11,7 @@ export interface Holdings {
   readonly log: Pick<MemoryUse, 'count' | 'bytes'>
 }
 
-/** Estimates can be half the truth, and code takes memory too. Below this share, neither explains the gap. */
+/** Estimates can be half the truth, and code takes memory too. A smaller share is not what fills the memory. */
 const SMALL_SHARE = 1 / 5
 
 const LOG = {
@@ -25,12 +25,12 @@ const SESSION_BYTES = 530
 
 /**
  * Says in a phrase what takes most of the `used` bytes, from samples. It can quote the application's data.
- * Returns nothing for a state that it cannot read.
+ * Returns nothing if the samples explain little, or for a state that it cannot read.
  */
 export function describeLargest(holdings: Holdings, used: number): string | undefined {
   try {
     const { bytes, largest } = measure(holdings)
-    if (largest === undefined || bytes < SMALL_SHARE * used) return describeOwn(bytes)
+    if (largest === undefined || bytes < SMALL_SHARE * used) return undefined
     const { name, count, unit } = largest
     const remedy = largest.remedy === undefined ? '' : `, which ${largest.remedy}`
     return `the largest is ${printable(name)}, with ${formatCount(count)} ${unit} and about ${formatSize(largest.bytes)}${remedy}`

@@ -99,6 +99,13 @@ export class MemoryWatch {
     })
   }
 
+  /** Only a count of the state tells whose memory it is. */
+  withOwner(reading: Omit<Reading, 'isOwn'>): Reading {
+    const { server } = this
+    const mayBe = reading.isHigh && server.hasApplication
+    return { ...reading, isOwn: mayBe && (server.held() ?? Infinity) < MOSTLY * reading.limit }
+  }
+
   #look(): Reading {
     const usage = this.gauge.read()
     const applied = this.server.applied()
@@ -192,7 +199,7 @@ export class MemoryWatch {
       Math.max(0, Math.round(this.#level * limits[of] - reserve))
     const roomIn = (of: keyof Sizes): number => Math.floor(limitOf(of) - sizes[of])
     const isHigh = this.#high.isPassed || this.#full.isPassed
-    return {
+    return this.withOwner({
       kind,
       used: sizes[kind],
       limit: limitOf(kind),
@@ -203,11 +210,7 @@ export class MemoryWatch {
       applied,
       perEntry: this.#perEntry,
       reserve,
-      isOwn:
-        isHigh &&
-        this.server.hasApplication &&
-        (this.server.held() ?? Infinity) < MOSTLY * limitOf(kind),
-    }
+    })
   }
 }
 

@@ -162,9 +162,7 @@ describe('a server that is short of memory', () => {
   })
 
   it('does not blame a state that is a small share of the heap', () => {
-    expect(largestOf({ list: rows(1000) }, { used: 100e6 })).toBe(
-      "the cluster's data takes only about 2 MB, and the application's own objects take the rest",
-    )
+    expect(largestOf({ list: rows(1000) }, { used: 100e6 })).toBeUndefined()
   })
 
   it('runs no getter and no method of a subclass, and never throws', () => {

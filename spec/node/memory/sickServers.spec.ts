@@ -16,8 +16,8 @@ const files = defineMachine({
   commands: {
     put: {
       grows: true,
-      apply: (all, { size }: { size: number; padding?: string }) => [
-        all.with(size, new Uint8Array(size)),
+      apply: (all, { size, key = size }: { size: number; key?: number; padding?: string }) => [
+        all.with(key, new Uint8Array(size)),
         0,
       ],
     },
@@ -97,9 +97,19 @@ it.each([
   await eventually(async () => ['a', 'b'].includes((await leader())?.id ?? ''))
   expect(await outcomes(nodes)).toEqual(['done'])
   expect((await statuses()).flatMap(({ full }) => full)).toEqual([])
-  expect(messageOf('memory-full')).toMatch(
-    /about 1 MB, and the application's own objects take the rest.*a leak/,
-  )
+  for (const code of ['memory-high', 'memory-full'])
+    expect(messageOf(code)).toMatch(
+      /about 1 MB, and the application's own objects take the rest.*a leak/,
+    )
+})
+
+it('the application gets no blame for data that samples miss', async () => {
+  const { nodes, fill, messageOf } = await cluster('a', 'a')
+  const sizes = Array.from({ length: 600 }, (_, i) => i)
+  await Promise.all(sizes.map((size) => nodes[0]!.apply({ type: 'put', size })))
+  await nodes[0]!.apply({ type: 'put', size: 40 * MIB, key: 300 })
+  await fill()
+  expect([messageOf('memory-high'), messageOf('memory-full')].join()).not.toContain('own objects')
 })
 
 it.each([
