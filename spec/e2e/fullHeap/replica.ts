@@ -1,4 +1,5 @@
 // A replica that adds one kind of data until it is refused, and then gets rid of it.
+import { readFileSync } from 'node:fs'
 import { isMainThread } from 'node:worker_threads'
 import { combine, defineMachine, isRaftError, partsOf } from 'rxraft'
 import { coordinate, coordination, enqueue } from 'rxraft/coordination'
@@ -13,6 +14,8 @@ export interface Settings {
   readonly discover: readonly string[]
   readonly listen: string
   readonly inThread: boolean
+  /** The MiB of a container that it takes for its own. */
+  readonly container: number | undefined
 }
 
 type Rows = Table<number, object>
@@ -52,8 +55,45 @@ const list = defineMachine({
   queries: { size: (all) => all.reduce((sum, { length }) => sum + length, 0) },
 })
 
-const machine = combine({ app, list, ...coordination })
-const { inThread, ...settings } = JSON.parse(process.argv[2]!) as Settings
+type Texts = readonly (readonly [number, string])[]
+
+/** Collections outside tables, with an entry for each item. */
+const map = defineMachine({
+  initial: new Map<number, string>(),
+  commands: {
+    add: {
+      grows: true,
+      apply: (all, { added }: { added: Texts }) => [
+        added.reduce((more, [key, text]) => more.set(key, text), new Map(all)),
+        0,
+      ],
+    },
+    drop(all) {
+      const rest = new Map(all)
+      for (const key of all.keys()) if (rest.delete(key) && all.size - rest.size === STEP) break
+      return [rest, 0]
+    },
+  },
+  queries: { size: (all) => all.size },
+})
+
+const array = defineMachine({
+  initial: [] as string[],
+  commands: {
+    add: {
+      grows: true,
+      apply: (all, { added }: { added: Texts }) => [all.concat(added.map(([, text]) => text)), 0],
+    },
+    drop: (all) => [all.slice(STEP), 0],
+  },
+  queries: { size: (all) => all.length },
+})
+
+const STEP = 250
+
+const machine = combine({ app, list, map, array, ...coordination })
+const { inThread, container, ...settings } = JSON.parse(process.argv[2]!) as Settings
+if (container !== undefined) process.constrainedMemory = () => container * 2 ** 20
 const options = {
   ...settings,
   machine,
@@ -67,11 +107,9 @@ const node: ThreadOf<typeof machine> = await (!isMainThread
   : inThread
     ? startThread<typeof machine>(process.argv[1]!, { handleSignals: true })
     : replica({ ...options, handleSignals: true }))
-const { app: rows, list: arrays } = partsOf(node, machine)
+const { app: rows, list: arrays, ...parts } = partsOf(node, machine)
 const coordinator = coordinate(node, { timeout: 60_000 })
 const mails = coordinator.queue<number>('mails')
-
-const STEP = 250
 
 /** Longer texts fill a large heap sooner. */
 const DOMAIN = `${'mail.'.repeat(node.tools.memory()!.size > 2 ** 27 ? 80 : 0)}example.com`
@@ -108,7 +146,33 @@ const inQueue = (add: Data['add']): Data => ({
     ),
 })
 
+/** The first tenth of each step is a thousand times as long as the rest, except in the steps that `isLight` names. */
+function uneven(
+  part: typeof parts.array | typeof parts.map,
+  isLight: (step: number) => boolean,
+): Data {
+  const lengthOf = (n: number) =>
+    isLight(Math.floor(n / STEP)) || n % STEP >= STEP / 10 ? 30 : 30_000
+  return {
+    add: (from) =>
+      part.apply({
+        type: 'add',
+        added: numbers(from).map((n) => [n, `${n}`.padEnd(lengthOf(n))] as const),
+      }),
+    count: () => part.read({ type: 'size' }),
+    remove: () => part.apply({ type: 'drop' }),
+  }
+}
+
+const lightFirst = (step: number) => step < 10
+/** A sample of the first entries would then count far too much. */
+const heavyFirst = (step: number) => step >= 10 && step < 110
+
 const DATA = {
+  'entries of a Map, short ones first': uneven(parts.map, lightFirst),
+  'entries of a Map, long ones first': uneven(parts.map, heavyFirst),
+  'items of an array, short ones first': uneven(parts.array, lightFirst),
+  'items of an array, long ones first': uneven(parts.array, heavyFirst),
   rows: inTable(narrow),
   'wide rows': inTable(wide),
   'rows behind a stuck consumer': inTable(narrow),
@@ -141,6 +205,31 @@ const functions = {
   id: () => node.id,
   isReady: () => firstValueFrom(node.isReady$),
   snapshot: () => node.promises.snapshot(),
+  async backup() {
+    let size = 0
+    for await (const bytes of node.backup()) size += bytes.length
+    return size
+  },
+  /** The part of its limit that it takes now. */
+  share: () => node.tools.memory()!.used / node.tools.memory()!.size,
+  /** The most MiB that it has taken, without its code. */
+  peak() {
+    const status = readFileSync('/proc/self/status', 'utf8')
+    const of = (name: string) => Number(new RegExp(`${name}:\\s+(\\d+)`).exec(status)![1]) / 1024
+    return of('VmHWM') - of('RssFile')
+  },
+  /** Writes ten rows of 90 kB, and returns the code of a refusal. */
+  save: (from: number) =>
+    rows
+      .apply({
+        type: 'insert',
+        from,
+        added: numbers(from, 10).map((n) => ({ text: `${n}`.padEnd(90_000) })),
+      })
+      .then(
+        () => 'saved',
+        (error: unknown) => refusalOf(error).code,
+      ),
   consume: () => void node.consume('stuck', () => new Promise(() => {}), { after: 0 }).subscribe(),
   /** Stops at a refusal, or after `steps`. Several steps are under way at once, as in a busy application. */
   async add(kind: Kind, from: number, steps: number) {

@@ -15,8 +15,8 @@ export type Running = Child & Pick<Caller<Replica>, 'call'>
 export const whenReady = (replica: Running) =>
   eventually(() => replica.call('isReady'), 'a ready replica', { within: 900_000 })
 
-/** Replicas in processes of their own, with heaps of these MiB. */
-export async function replicas(heaps: readonly number[], inThread = false) {
+/** Replicas in processes of their own, with heaps of these MiB, and each in a pretended `container`. */
+export async function replicas(heaps: readonly number[], inThread = false, container?: number) {
   const root = newDirectory()
   const program = compile('spec/e2e/fullHeap/replica.ts', { rxraft: 'sources' })
   const discover = (await freePorts(heaps.length)).map((port) => `127.0.0.1:${port}`)
@@ -29,8 +29,11 @@ export async function replicas(heaps: readonly number[], inThread = false) {
       discover,
       listen: discover[i]!,
       inThread,
+      container,
     }
-    const args = [`--max-old-space-size=${heaps[i]}`, program, JSON.stringify(settings)]
+    // In a real container of this size, V8 chooses such a young generation.
+    const young = container === undefined ? [] : [`--max-semi-space-size=${container / 128}`]
+    const args = [`--max-old-space-size=${heaps[i]}`, ...young, program, JSON.stringify(settings)]
     const child = startNode(args, { stdio: ['ignore', 'pipe', 'pipe', 'ipc'] })
     const caller = new Caller<Replica>(child.process)
     return processes.add(String(i), Object.assign(child, { call: caller.call.bind(caller) }))

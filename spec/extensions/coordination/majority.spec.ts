@@ -1,4 +1,4 @@
-// Which servers leave suspects alone, if only the leader has a connection with each. badJob.spec.ts has real processes.
+// Which servers leave suspects alone, if only the leader has a connection with each. sickServer.spec.ts has real processes.
 import { filter, merge, Subject } from 'rxjs'
 import type { Notice, Transport } from 'rxraft'
 import { expect, it, onTestFinished } from 'vitest'

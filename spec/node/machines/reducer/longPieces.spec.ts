@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { structuredCodec } from '../../../../lib/codec.ts'
 import { ChangedInPlace } from '../../../../lib/codec/changedInPlace.ts'
 import type { Spare } from '../../../../lib/codec/longPieces.ts'
-import { encodePiece, PieceDecoder } from '../../../../lib/codec/statePieces.ts'
+import { encodePiece, type PieceDecoder } from '../../../../lib/codec/statePieces.ts'
 import { ChunkDecoder, ChunkEncoder } from '../../../../node/machines/reducer/chunks.ts'
 import { released } from '../../../../tools/rig/released.ts'
 
@@ -28,7 +28,8 @@ const STATES: Record<string, () => unknown> = {
   'a Set': () => new Set(many(rowOf)),
   'an array': () => many(rowOf),
   'an array of fractions': () => many((n) => n / 3, 100_000),
-  'an object': () => Object.fromEntries([...many((n) => [textOf(n), n]), ['__proto__', 1]]),
+  'an object': () =>
+    Object.fromEntries([...many((n) => [textOf(n), n] as const), ['__proto__', 1]]),
   'an object without a prototype': () =>
     Object.assign(Object.create(null) as object, Object.fromEntries(pairs())),
   'rows that are in two places': () => {
