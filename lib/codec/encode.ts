@@ -1,3 +1,4 @@
+import { itemAt } from '../protocol/support/itemAt.ts'
 import { isInstance, isPlainObject } from '../protocol/support/values.ts'
 import { WHOLE_DEPTH, type Purpose } from './format.ts'
 import { BEFORE_MAP } from './heads.ts'
@@ -66,7 +67,7 @@ class Copier {
   #list(items: readonly unknown[], depth: number): unknown {
     const copy: unknown[] = []
     for (let i = 0, { length } = items; i < length; i++) {
-      const item = this.copy(items[i], depth)
+      const item = this.copy(itemAt(items, i), depth)
       if (item === UNFIT || (item === undefined && !(i in items))) return UNFIT
       copy.push(item)
     }

@@ -1,7 +1,9 @@
 // A state can fill most of the heap. So msgpackr gets the state's own objects, and a copy only of those that it would write wrongly.
+import { itemAt, LONG_ARRAY } from '../protocol/support/itemAt.ts'
 import { isInstance, isPlainObject, prototypeOf } from '../protocol/support/values.ts'
 import { isReserved, WHOLE_FIELDS } from './encode.ts'
 import { WHOLE_DEPTH } from './format.ts'
+import { listHead } from './heads.ts'
 import { objectLeaf, primitiveLeaf, roughBytes, UNFIT } from './leaves.ts'
 import { pack, packWithPointers, Raw } from './msgpackr.ts'
 import { Pointers } from './pointers.ts'
@@ -99,7 +101,7 @@ class Fitter {
     let fitted = isOf(items, Array) ? items : []
     for (let i = 0; i < length; i++) {
       const isComputed = getterOf.call(items, i) !== undefined
-      const given = items[i]
+      const given = itemAt(items, i)
       const item = this.fit(given, depth)
       if (item === UNFIT || (item === undefined && !(i in items))) return UNFIT
       if (fitted === items && !isComputed && Object.is(item, given)) continue
@@ -107,7 +109,7 @@ class Fitter {
       if (fitted === items) fitted = firstItems(items, i)
       fitted[i] = item
     }
-    return fitted
+    return fitted === items && length >= LONG_ARRAY ? (asFractions(items) ?? items) : fitted
   }
 
   #fields(value: Record<string, unknown>, depth: number): unknown {
@@ -149,6 +151,20 @@ class Fitter {
   }
 }
 
+/** msgpackr reads `items[i]`, so it gets the numbers of such an array one by one: see `itemAt`. */
+function asFractions(items: readonly unknown[]): Raw | undefined {
+  let hasFraction = false
+  for (let i = 0; i < items.length; i++) {
+    const item = itemAt(items, i)
+    if (typeof item !== 'number') return undefined
+    hasFraction ||= item !== (item | 0)
+  }
+  if (!hasFraction) return undefined
+  return new Raw(listHead(items.length), undefined, (append) => {
+    for (let i = 0; i < items.length; i++) append(itemAt(items, i))
+  })
+}
+
 /** By size, for a short `Uint8Array`. Each job and each key of the store has one, and a new head takes more heap than its bytes. */
 const shortHeads: (readonly number[])[] = []
 
@@ -166,7 +182,7 @@ const isOf = (value: object, type: { readonly prototype: unknown }): boolean =>
 /** The copy has room for all items, because growing would take several times their size. */
 function firstItems(items: readonly unknown[], count: number): unknown[] {
   const copy = new Array<unknown>(items.length)
-  for (let i = 0; i < count; i++) copy[i] = items[i]
+  for (let i = 0; i < count; i++) copy[i] = itemAt(items, i)
   return copy
 }
 

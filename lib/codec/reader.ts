@@ -20,12 +20,23 @@ import { readShortName } from './names.ts'
 import { TableBuilder, type Detached } from './tables.ts'
 import { decodeText, isOrdinaryText } from './utf8.ts'
 
+/** The names of a record that have been read so far. */
+interface OpenNames {
+  readonly tag: number
+  readonly length: number
+  readonly isLong: boolean
+  readonly names: string[]
+  /** Of the record, if pointers refer to it. */
+  readonly number: number | undefined
+}
+
 /** Builds the containers of a value that msgpackr cannot unpack whole, without recursion. msgpackr unpacks what is in them. */
 export class Reader {
   #open: ContainerBuilder | undefined
   /** The number of the next value, if pointers refer to it. */
   #number: number | undefined
   #hasTable = false
+  #names: OpenNames | undefined
   /** By their numbers. These count up from 1, so an array takes a third of the memory of a map. */
   readonly #targets: unknown[] = []
   readonly #records = new Map<number, RecordShape>()
@@ -43,6 +54,7 @@ export class Reader {
   /** After `EndOfBytes`, it can go on from `stepStart` with other `heads`. */
   read(): unknown {
     this.#number = undefined
+    if (this.#names !== undefined) this.#endNames(this.#names)
     const value = this.#readAll()
     const left = this.heads.end - this.heads.at
     if (left > 0) throw new TypeError(`${left} unexpected bytes after the value`)
@@ -157,21 +169,49 @@ export class Reader {
         return this.#map(this.heads.expect(KIND.map))
       case EXT.table:
         return this.#table(tag)
-      case EXT.record: {
-        const shape = this.#readShape()
-        this.#records.set(tag, shape)
-        return this.#begin(this.#record(shape))
-      }
+      case EXT.record:
+        return this.#hasShapePointer()
+          ? this.#define(tag, this.#readShape())
+          : this.#endNames((this.#names = this.#beginNames(tag)))
       default:
         throw new TypeError(`unknown type ${type} of an extension`)
     }
   }
 
+  #define(tag: number, shape: RecordShape): unknown {
+    this.#records.set(tag, shape)
+    return this.#begin(this.#record(shape))
+  }
+
+  #beginNames(tag: number): OpenNames {
+    const length = this.#sizeOfList()
+    const isLong = this.purpose === 'state' && this.heads.form === FORM.list32
+    return { tag, length, isLong, names: [], number: this.#number }
+  }
+
+  /** An object that serves as a map can have most of its data in its names, so each is a step. */
+  #endNames(open: OpenNames): unknown {
+    while (open.names.length < open.length) {
+      this.stepStart = this.heads.at
+      open.names.push(this.#name())
+    }
+    this.#names = undefined
+    this.#number = open.number
+    return this.#define(open.tag, this.#shapeOf(open))
+  }
+
+  #shapeOf({ names, isLong }: OpenNames): RecordShape {
+    return this.shape(names, isLong && names[0] === names[1])
+  }
+
   /** In a state of 0.7 or earlier, names that return after 64 other shapes may be a pointer. */
+  #hasShapePointer(): boolean {
+    return this.purpose === 'state' && this.heads.bytes[this.heads.at] === FORM.fix4
+  }
+
   #readShape(): RecordShape {
     const { heads } = this
-    const isState = this.purpose === 'state'
-    if (isState && heads.bytes[heads.at] === FORM.fix4) {
+    if (this.#hasShapePointer()) {
       heads.next()
       const { type, tag } = heads
       if (type === EXT.target) this.#shapes.set(tag, this.#readShape())
@@ -179,10 +219,9 @@ export class Reader {
       if (shape !== undefined) return shape
       throw new TypeError(`no value has the number ${tag}`)
     }
-    const length = this.#sizeOfList()
-    const isLong = isState && heads.form === FORM.list32
-    const names = Array.from({ length }, () => this.#name())
-    return this.shape(names, isLong && names[0] === names[1])
+    const open = this.#beginNames(0)
+    while (open.names.length < open.length) open.names.push(this.#name())
+    return this.#shapeOf(open)
   }
 
   /** The data of the extension that was just read. A command has always ignored it, and a replay must do the same. */

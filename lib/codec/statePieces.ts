@@ -1,4 +1,5 @@
 // A table can be far larger than a piece should be. So its rows get pieces of their own, before the piece that has it.
+import { itemAt } from '../protocol/support/itemAt.ts'
 import { isTable, TABLE, type MarkedTable } from '../protocol/support/tableMark.ts'
 import { isInstance } from '../protocol/support/values.ts'
 import { TableLoader, type TableInternals } from '../table/table.ts'
@@ -84,7 +85,8 @@ function roughSize(value: unknown): number {
   if (ArrayBuffer.isView(value) || isInstance(value, ArrayBuffer)) return 8 + value.byteLength
   let size = 8
   // An iterator and `Object.values` make garbage for each row.
-  if (Array.isArray(value)) for (let i = 0; i < value.length; i++) size += roughSize(value[i])
+  if (Array.isArray(value))
+    for (let i = 0; i < value.length; i++) size += roughSize(itemAt(value, i))
   else if (Symbol.iterator in value)
     for (const part of value as Iterable<unknown>) size += roughSize(part)
   else

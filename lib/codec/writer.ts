@@ -1,3 +1,4 @@
+import { itemAt } from '../protocol/support/itemAt.ts'
 import { isTable, type MarkedTable } from '../protocol/support/tableMark.ts'
 import { isInstance, isPlainObject, prototypeOf } from '../protocol/support/values.ts'
 import { fieldsOfError, fieldsOfPattern, tagWithFields } from './extraFields.ts'
@@ -90,7 +91,7 @@ export class Writer {
   }
 
   #putItem(items: OpenContainer['parts'], at: number): void {
-    const item = items[at]
+    const item = itemAt(items as never, at)
     if (item !== undefined || at in items) return this.#put(item)
     if (++this.#holes > MAX_HOLES) throw this.#refusal(`an array with over ${MAX_HOLES} holes`)
     this.#raw(tag(EXT.undefined, 1))

@@ -1,4 +1,5 @@
 // A result can be the whole state, so its size must not cost a command more than a few steps.
+import { itemAt } from '../protocol/support/itemAt.ts'
 import { COST } from '../codec/memory.ts'
 import { isTable } from '../protocol/support/tableMark.ts'
 import { isInstance } from '../protocol/support/values.ts'
@@ -84,7 +85,7 @@ export class Sizer {
       i < parts.length;
       i += stride
     )
-      sum += this.sizeOf(parts[i], depth)
+      sum += this.sizeOf(itemAt(parts, i), depth)
     return sum * stride
   }
 

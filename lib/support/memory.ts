@@ -19,6 +19,10 @@ function readOrSkip(path: string): string {
   }
 }
 
+/** What a container charges for this process, and cannot take back as it can pages of files. 0 except on Linux. */
+export const chargedBytes = (): number =>
+  1024 * Number(/^RssAnon:\s*(\d+)/m.exec(readOrSkip('/proc/self/status'))?.[1] ?? 0)
+
 /** V8's figure, which includes the space for young objects. */
 const wholeHeap = (): number =>
   runtime()?.getBuiltinModule?.('node:v8').getHeapStatistics().heap_size_limit || Infinity

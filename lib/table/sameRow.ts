@@ -1,3 +1,4 @@
+import { itemAt } from '../protocol/support/itemAt.ts'
 import { isTable, TABLE, type MarkedTable } from '../protocol/support/tableMark.ts'
 import { isInstance, isPlainObject } from '../protocol/support/values.ts'
 import { compareKeys } from './keys.ts'
@@ -15,7 +16,8 @@ export function isSameRow(a: unknown, b: unknown, depth = 0): boolean {
   if (tagOf(a) !== tagOf(b)) return false
   const [own, other] = [itemsOf(a), itemsOf(b)]
   if (own === undefined || own.length !== other?.length) return false
-  for (let i = 0; i < own.length; i++) if (!isSameRow(own[i], other[i], depth + 1)) return false
+  for (let i = 0; i < own.length; i++)
+    if (!isSameRow(itemAt(own, i), itemAt(other, i), depth + 1)) return false
   return true
 }
 

@@ -1,7 +1,7 @@
 // Asks V8 what a server's memory holds.
 import { serversOf } from '../../lib/protocol/members.ts'
 import type { State } from '../../lib/protocol/state.ts'
-import { containerBytes, heapLimit } from '../../lib/support/memory.ts'
+import { chargedBytes, containerBytes, heapLimit } from '../../lib/support/memory.ts'
 import { collectSoon } from './collect.ts'
 import { collectorOfProcess } from './collector.ts'
 
@@ -67,6 +67,7 @@ export function gaugeOfProcess(processes = () => 1): Gauge | undefined {
     },
   }
   const collector = collectorOfProcess(limits.heap)
+  const withGaps = countingGaps(limits)
   let isNear = false
   return {
     limits,
@@ -79,17 +80,34 @@ export function gaugeOfProcess(processes = () => 1): Gauge | undefined {
         } else heap += space.space_used_size
       }
       const buffers = v8.getHeapStatistics().external_memory
-      // The resident size would count memory that the allocator keeps after a delete.
       const estimate = heap + reserved + buffers + (other?.bytes ?? 0)
       isNear = estimate > limits.container / 2
-      const total = isNear ? Math.min(estimate, process.memoryUsage.rss()) : estimate
-      return { heap, young, buffers, container: total }
+      const container = isNear
+        ? Math.min(withGaps(estimate, chargedBytes()), process.memoryUsage.rss())
+        : estimate
+      return { heap, young, buffers, container }
     },
     collect: (when) =>
       Promise.all([
         when === 'eager' ? collectSoon(collector) : collector.next(when),
         isNear && other?.collect(),
       ]),
+  }
+}
+
+/** The gaps between objects and buffers take up to this share of a container. */
+const MAX_GAPS = 1 / 10
+
+/**
+ * What a process is charged includes memory that it keeps after a delete, and uses again. So that shows the gaps which an
+ * estimate lacks only while it grows.
+ */
+export function countingGaps(limits: Sizes): (estimate: number, charged: number) => number {
+  let [most, gaps] = [0, 0]
+  return (estimate, charged) => {
+    if (charged > most)
+      [most, gaps] = [charged, Math.min(charged - estimate, MAX_GAPS * limits.container)]
+    return Math.max(estimate, Math.min(estimate + gaps, charged))
   }
 }
 

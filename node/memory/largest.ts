@@ -31,6 +31,8 @@ export function describeLargest(holdings: Holdings, used: number): string | unde
   try {
     const { bytes, largest } = measure(holdings)
     if (largest === undefined || bytes < SMALL_SHARE * used) return undefined
+    // A sample of rows that refer to each other counts them all, for each row.
+    if (used > 0 && SMALL_SHARE * largest.bytes > used) return undefined
     const { name, count, unit } = largest
     const remedy = largest.remedy === undefined ? '' : `, which ${largest.remedy}`
     return `the largest is ${printable(name)}, with ${formatCount(count)} ${unit} and about ${formatSize(largest.bytes)}${remedy}`

@@ -1,3 +1,4 @@
+import { itemAt } from '../../lib/protocol/support/itemAt.ts'
 import { encodeState } from '../../lib/codec/encodeState.ts'
 import type { MarkedTable } from '../../lib/protocol/support/tableMark.ts'
 import { isSameRow } from '../../lib/table/sameRow.ts'
@@ -42,7 +43,7 @@ export function isSameContent(a: Content, b: Content): boolean {
 
 function isSameList(a: ArrayLike<unknown>, b: ArrayLike<unknown>): boolean {
   if (a.length !== b.length) return false
-  for (let i = 0; i < a.length; i++) if (!Object.is(a[i], b[i])) return false
+  for (let i = 0; i < a.length; i++) if (!Object.is(itemAt(a, i), itemAt(b, i))) return false
   return true
 }
 

@@ -165,7 +165,7 @@ export class ChunkDecoder {
     if (this.#part.length > CHUNK_BYTES && used > 0) this.#part = bytes.slice(used)
     else this.#part.copyWithin(0, used, bytes.length)
     this.#left = this.#left - used || undefined
-    // The names of a large object are read in one step, which begins again until they have all arrived.
+    // A step of several values, such as a long regular expression, begins again until they have all arrived.
     const next = Math.max(CHUNK_BYTES, wanted, 2 * this.#size)
     this.#wanted = this.#left === undefined ? LENGTH_BYTES : Math.min(this.#left, next)
     return pieces

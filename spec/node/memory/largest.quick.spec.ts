@@ -165,6 +165,15 @@ describe('a server that is short of memory', () => {
     expect(largestOf({ list: rows(1000) }, { used: 100e6 })).toBeUndefined()
   })
 
+  it('names no part whose estimate is far beyond the memory in use', () => {
+    const list = Array.from({ length: 5000 }, () => ({
+      text: 'x'.repeat(1000),
+      all: [] as object[],
+    }))
+    list.forEach((row, i) => row.all.push(...list.slice(i + 1, i + 3)))
+    expect(largestOf({ list }, { used: 6e6 })).toBeUndefined()
+  })
+
   it('runs no getter and no method of a subclass, and never throws', () => {
     const called = vi.fn()
     class Own extends Map<number, object> {

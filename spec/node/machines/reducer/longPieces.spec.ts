@@ -23,6 +23,8 @@ const textOf = (n: number) => `${n}é`.padEnd(100)
 const rowOf = (n: number) => ({ n, text: textOf(n), at: new Date(n), tags: [n / 4] })
 const pairs = () => many((n) => [`k${n}`, rowOf(n)] as const)
 
+type Entry = readonly [string, number]
+
 const STATES: Record<string, () => unknown> = {
   'a Map': () => new Map(pairs()),
   'a Set': () => new Set(many(rowOf)),
@@ -30,6 +32,10 @@ const STATES: Record<string, () => unknown> = {
   'an array of fractions': () => many((n) => n / 3, 100_000),
   'an object': () =>
     Object.fromEntries([...many((n) => [textOf(n), n] as const), ['__proto__', 1]]),
+  'an object that is in two places': () => {
+    const object = Object.fromEntries(many((n) => [textOf(n), n] as const))
+    return [object, object]
+  },
   'an object without a prototype': () =>
     Object.assign(Object.create(null) as object, Object.fromEntries(pairs())),
   'rows that are in two places': () => {
@@ -99,8 +105,11 @@ describe.each(Object.entries(STATES))('%s', (_, make) => {
   })
 })
 
-it('a long piece is decoded a chunk at a time', () => {
-  const bytes = encode(new Map(many((n) => [n, textOf(n)] as const, 30_000)), ROOMS.plenty)
+it.each([
+  ['a Map', (entries: readonly Entry[]) => new Map(entries)],
+  ['an object with long keys', (entries: readonly Entry[]) => Object.fromEntries(entries)],
+])('%s is decoded a chunk at a time', (_, make) => {
+  const bytes = encode(make(many((n) => [textOf(n), n], 30_000)), ROOMS.plenty)
   const decoder = new ChunkDecoder()
   decode(bytes.subarray(0, bytes.length / 2), CHUNK, decoder)
   expect(decoder.pendingBytes).toBe(CHUNK)
