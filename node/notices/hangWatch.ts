@@ -42,6 +42,9 @@ const WAITS: readonly Wait[] = [
   },
 ]
 
+/** Of each of `WAITS`. */
+type Progress = readonly (number | undefined)[]
+
 const POOL =
   '. This storage has no thread of its own, so it may also wait for the thread pool of Node.js, which the application can fill ' +
   'with password hashes or compression: raise UV_THREADPOOL_SIZE, or use file() and allow worker threads'
@@ -64,8 +67,13 @@ export class HangWatch {
     // An idle server without peers has no timers, so that its process can end.
     if (this.#timer !== undefined && state.members.voters.length > 1) return
     if (WAITS.some((wait) => this.#isNew(wait, state))) {
-      this.#timer ??= this.scheduler.schedule(() => this.#compare(state), this.interval)
+      this.#timer ??= this.#compareLater(WAITS.map((wait) => wait.progress(state)))
     } else this.stop()
+  }
+
+  /** It keeps no state, whose log a snapshot may free meanwhile. */
+  #compareLater(before: Progress): Subscription {
+    return this.scheduler.schedule(() => this.#compare(before), this.interval)
   }
 
   stop(): void {
@@ -78,10 +86,10 @@ export class HangWatch {
     return progress !== undefined && progress !== this.#noticed.get(wait)
   }
 
-  #compare(before: State): void {
+  #compare(before: Progress): void {
     const state = this.#state!
     const hung = WAITS.filter(
-      (wait) => this.#isNew(wait, state) && wait.progress(state) === wait.progress(before),
+      (wait, i) => this.#isNew(wait, state) && wait.progress(state) === before[i],
     )
     for (const wait of hung) this.#noticed.set(wait, wait.progress(state)!)
     this.#timer = undefined
