@@ -96,7 +96,7 @@ export function gaugeOfProcess(processes = () => 1): Gauge | undefined {
 }
 
 /** The gaps between objects and buffers take up to this share of a container. */
-const MAX_GAPS = 1 / 10
+const MAX_GAPS = 1 / 5
 
 /**
  * What a process is charged includes memory that it keeps after a delete, and uses again. So that shows the gaps which an

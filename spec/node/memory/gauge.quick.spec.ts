@@ -6,7 +6,7 @@ it.each<[string, string, number]>([
   ['counts the gaps of a process that grows', '700/720 800/860', 860],
   ['falls with a delete, although the allocator keeps the memory', '800/860 600/860', 660],
   ['forgets gaps that the process has given back', '800/860 800/810', 810],
-  ['takes no more than a tenth for gaps', '600/950', 700],
+  ['takes no more than a fifth for gaps', '600/950', 800],
   ['keeps an estimate that is higher', '800/700', 800],
   ['keeps the estimate where nothing tells the charge', '800/0', 800],
 ])('the figure for a container %s', (_, readings, figure) => {
