@@ -82,11 +82,11 @@ class SnapshotStreamer {
 
   findRefusal(): RaftError | undefined {
     const error = this.check()
-    if (error !== undefined) this.#report(error)
+    if (error !== undefined) this.#report(error.code, error.message)
     return error
   }
 
-  #report({ code, message }: RaftError | ChangedInPlace): void {
+  #report(code: string, message: string): void {
     this.subscriber.next({
       type: 'notice',
       at: this.scheduler.now(),
@@ -156,7 +156,7 @@ class SnapshotStreamer {
   #fail(error: unknown): void {
     if (!(error instanceof ChangedInPlace)) return this.subscriber.error(error)
     this.stopCapture()
-    this.#report(error)
+    this.#report('state-changed', error.message)
     this.subscriber.next({ type: 'captureRefused', at: this.scheduler.now(), error })
   }
 
