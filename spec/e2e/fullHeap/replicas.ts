@@ -31,7 +31,7 @@ export async function replicas(heaps: readonly number[], inThread = false, conta
       inThread,
       container,
     }
-    // In a real container of this size, V8 chooses such a young generation.
+    // V8 sizes its young generation by the container, and cannot see a pretended one.
     const young = container === undefined ? [] : [`--max-semi-space-size=${container / 128}`]
     const args = [`--max-old-space-size=${heaps[i]}`, ...young, program, JSON.stringify(settings)]
     const child = startNode(args, { stdio: ['ignore', 'pipe', 'pipe', 'ipc'] })
