@@ -34,7 +34,7 @@ const BATCH_BYTES = 2 ** 20
 
 /** The members whose streams need more than a copy of each value. */
 export function streamsOf(node: AnyReplica, callee: Callee, turns: Turns, recode: Recode) {
-  const poll$ = interval(POLL_MS).pipe(share())
+  const poll$ = interval(POLL_MS, node.scheduler).pipe(share())
   const offerOf = ({ commits, ...batch }: CommitBatch<object>): Offer => ({
     ...batch,
     packed: pack(commits, recode, BATCH_BYTES),

@@ -1,6 +1,6 @@
 // @module-tag search
 import { firstValueFrom, interval, lastValueFrom, retry, Subject, type Observable } from 'rxjs'
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import type { connect } from 'rxraft/client'
 import { REQUESTS, type GuardedType } from '../../../../adapters/client/serve/requestTable.ts'
 import { seeded } from '../../../../extensions/testing/seeded.ts'
@@ -197,6 +197,9 @@ it('every request that needs a check takes part', () => {
 itSampled(CASES, 11)(
   'no user gets the secret of another across $fault, with $checks checks on the $host of the $server',
   async ({ fault, checks, server, host, seed }) => {
+    // Real timers stand still, so that the speed of the host cannot decide where a request waits.
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval'] })
+    onTestFinished(() => void vi.useRealTimers())
     // A client of 0.5 sends no command to a follower.
     const kinds = TYPES.filter((kind) => kind !== 'session' || server === 'leader')
     const ticks$ = new Subject<number>()
