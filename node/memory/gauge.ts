@@ -16,6 +16,8 @@ export interface Usage extends Sizes {
   /** New objects. Those that live join `heap` at the next collections, all at once. */
   readonly young: number
   readonly buffers: number
+  /** The part of `container` that Node.js takes for itself, whatever the program holds. */
+  readonly runtime: number
 }
 
 export interface Gauge {
@@ -72,20 +74,20 @@ export function gaugeOfProcess(processes = () => 1): Gauge | undefined {
   return {
     limits,
     read() {
-      let [heap, young, reserved] = [0, 0, NATIVE_BYTES]
+      let [heap, young, runtime] = [0, 0, NATIVE_BYTES]
       for (const space of v8.getHeapSpaceStatistics()) {
         if (space.space_name.startsWith('new_')) {
           young += space.space_used_size
-          reserved += space.physical_space_size
+          runtime += space.physical_space_size
         } else heap += space.space_used_size
       }
       const buffers = v8.getHeapStatistics().external_memory
-      const estimate = heap + reserved + buffers + (other?.bytes ?? 0)
+      const estimate = heap + runtime + buffers + (other?.bytes ?? 0)
       isNear = estimate > limits.container / 2
       const container = isNear
         ? Math.min(withGaps(estimate, chargedBytes()), process.memoryUsage.rss())
         : estimate
-      return { heap, young, buffers, container }
+      return { heap, young, buffers, runtime, container }
     },
     collect: (when) =>
       Promise.all([
@@ -117,6 +119,6 @@ export const withContainer = (gauge: Gauge, size: number): Gauge => ({
   limits: { heap: gauge.limits.heap, container: size },
   read() {
     const usage = gauge.read()
-    return { ...usage, container: usage.heap + usage.buffers }
+    return { ...usage, runtime: 0, container: usage.heap + usage.buffers }
   },
 })

@@ -34,6 +34,8 @@ export interface Reading extends MemoryUsage {
   readonly perEntry: number
   /** What `limit` leaves for a snapshot. */
   readonly reserve: number
+  /** The bytes that the cluster's data and the application's take together, up to `limit`. */
+  readonly ofProgram: number
   /** The memory is high, and the cluster's data takes little of it. */
   readonly isOwn: boolean
 }
@@ -103,7 +105,7 @@ export class MemoryWatch {
   withOwner(reading: Omit<Reading, 'isOwn'>): Reading {
     const { server } = this
     const mayBe = reading.isHigh && server.hasApplication
-    return { ...reading, isOwn: mayBe && (server.held() ?? Infinity) < MOSTLY * reading.limit }
+    return { ...reading, isOwn: mayBe && (server.held() ?? Infinity) < MOSTLY * reading.ofProgram }
   }
 
   #look(): Reading {
@@ -185,13 +187,13 @@ export class MemoryWatch {
     return Math.max((heap + reserve) / limits.heap, (container + reserve) / limits.container)
   }
 
-  #emit(sizes: Sizes, applied: Index, young = 0): Reading {
+  #emit(sizes: Usage, applied: Index, young = 0): Reading {
     const reading = (this.#latest = this.#reading(sizes, applied, young))
     this.#readings$.next(reading)
     return reading
   }
 
-  #reading(sizes: Sizes, applied: Index, young = 0): Reading {
+  #reading(sizes: Usage, applied: Index, young = 0): Reading {
     const { limits } = this.gauge
     const reserve = this.server.reserve()
     const kind = (sizes.heap + reserve) / limits.heap >= this.#shareOf(sizes) ? 'heap' : 'container'
@@ -210,6 +212,7 @@ export class MemoryWatch {
       applied,
       perEntry: this.#perEntry,
       reserve,
+      ofProgram: Math.min(sizes[kind], limitOf(kind)) - (kind === 'heap' ? 0 : sizes.runtime),
     })
   }
 }

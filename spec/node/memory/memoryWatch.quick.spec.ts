@@ -11,6 +11,7 @@ interface Moment {
   readonly garbage?: number
   readonly young?: number
   readonly buffers?: number
+  readonly runtime?: number
   /** The node's own data. */
   readonly held?: number
   readonly reserve?: number
@@ -21,16 +22,17 @@ interface Moment {
 function watching(at: (second: number) => Moment, canRefuse = true) {
   vi.useFakeTimers()
   const start = performance.now()
-  const now = () => ({ garbage: 0, young: 0, buffers: 0, applied: 0, ...at(second()) })
+  const now = () => ({ garbage: 0, young: 0, buffers: 0, runtime: 0, applied: 0, ...at(second()) })
   const second = () => (performance.now() - start) / 1000
   const collections = { eager: 0, lazy: 0 }
   let collectedAt = -1
   const gauge: Gauge = {
     limits: { heap: 100 * MIB, container: 1000 * MIB },
     read() {
-      const { alive, garbage, young, buffers } = now()
+      const { alive, garbage, young, buffers, runtime } = now()
       const heap = (alive + (second() === collectedAt ? 0 : garbage)) * MIB
-      return { heap, young: young * MIB, buffers: buffers * MIB, container: heap + buffers * MIB }
+      const container = heap + (buffers + runtime) * MIB
+      return { heap, young: young * MIB, buffers: buffers * MIB, runtime: runtime * MIB, container }
     },
     async collect(when) {
       collections[when]++
@@ -151,6 +153,22 @@ it('the room for a snapshot lowers the limit, and does not count as used', async
   const { watch, pass } = watching(() => ({ alive: 60, reserve: 35, held: 50 }))
   await pass(1)
   expect(watch.latest).toMatchObject({ used: 60 * MIB, limit: 55 * MIB, isFull: true })
+})
+
+it.each<[string, Moment, boolean]>([
+  ['a leak in the heap', { alive: 80, held: 5 }, true],
+  ['a large state', { alive: 80, held: 40 }, false],
+  ['a leak of buffers', { alive: 20, buffers: 600, runtime: 100, held: 100 }, true],
+  [
+    'a container that Node.js mostly takes',
+    { alive: 20, buffers: 200, runtime: 500, held: 100 },
+    false,
+  ],
+  ['a leak in such a container', { alive: 20, buffers: 200, runtime: 500, held: 10 }, true],
+])('the application is blamed only for its own memory: %s', async (_, moment, isOwn) => {
+  const { watch, pass } = watching(() => moment)
+  await pass(20)
+  expect(watch.latest).toMatchObject({ isHigh: true, isOwn })
 })
 
 it('a peak that has passed adds nothing to the cost of an entry', async () => {
