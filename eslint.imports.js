@@ -1,7 +1,7 @@
 import { posix, relative } from 'node:path'
 
 const PUBLIC =
-  /^rxraft(\/(admin|core|internal|operators|table|coordination|replica|thread|metrics|opentelemetry|nest|testing|client|client\/server|client\/websocket|kv|machine\/[a-z]+|storage\/[a-z]+|transport\/[a-z]+))?$/
+  /^rxraft(\/(admin|archive|core|internal|operators|table|coordination|replica|thread|metrics|opentelemetry|nest|testing|client|client\/server|client\/websocket|kv|machine\/[a-z]+|storage\/[a-z]+|transport\/[a-z]+))?$/
 
 const isFile = (name) => name.startsWith('.')
 

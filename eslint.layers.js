@@ -290,6 +290,11 @@ export const layers = [
       allowTypes: ['node:http', 'node:net'],
     },
   ),
+  imports(
+    ['extensions/archive/'],
+    ['rxjs', 'rxraft*', 'node:*', './extensions/archive/*', './adapters/disk/*'],
+    { allowTypes: ['age-encryption', 's3mini'] },
+  ),
   imports(['extensions/admin/'], ['*', './extensions/admin/*'], { refuse: ['rxraft/kv'] }),
   imports(['kv/'], ['*', './kv/*', './extensions/admin/*'], { refuse: ['./kv/cli/*'] }),
   {

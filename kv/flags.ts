@@ -12,6 +12,7 @@ export const inFlags = (message: string): string =>
     .replace('`bootstrap: false`', '--bootstrap false')
     .replace(', or raise `maxClients`', '')
     .replaceAll('`bootstrap.until`', '--bootstrap')
+    .replace('`keepFor` to Infinity', '--archive-keep forever')
     .replace('call resize()', 'run rxraft members resize')
     .replace(/`(\w+)`/g, (name, option: string) => FLAGS.get(option) ?? name)
 
@@ -45,5 +46,8 @@ const FLAGS = new Map([
   ['maxAppendBytes', '--max-value'],
   ['maxDescriptors', '--max-descriptors'],
   ['segmentSize', '--segment'],
+  ['backupEvery', '--archive-every'],
+  ['keepFor', '--archive-keep'],
+  ['publicKey', '--archive-public-key'],
   ...Object.entries(TUNING).map(([name, [usage]]) => [name, usage.split(' ')[0]!] as const),
 ])

@@ -21,6 +21,7 @@ import { clientsWarning } from './access/clientsWarning.ts'
 import { pageRules } from './access/ownNames.ts'
 import { revokeRequests } from './access/revocation.ts'
 import { formatAddress, type Member } from '../extensions/admin/addresses.ts'
+import { archiveStore } from './archive.ts'
 import { CoordinationGate } from './coordination/gate.ts'
 import { LogClock } from './store/clock.ts'
 import { Contacts } from '../extensions/admin/monitoring/contacts.ts'
@@ -100,6 +101,7 @@ export function checkOptions(options: ServeOptions): void {
     : fixedNode(options, options.members)
   const security = createHttpSecurity(options, () => undefined)
   const gate = new CoordinationGate()
+  void archiveStore(node, options)
   try {
     void serveStoreClients(
       node,
@@ -199,6 +201,7 @@ function startServices(
   )
   running.add(lines$.subscribe({ next, error }))
   running.add(limits.watch(node).subscribe({ next, error }))
+  running.add(archiveStore(node, options).subscribe({ next, error: () => undefined }))
   running.add(expireKeys(node, clock).subscribe({ error: () => undefined }))
   running.add(writeMembershipMarker(node, options.data).subscribe({ next, error: () => undefined }))
   running.add(

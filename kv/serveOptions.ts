@@ -1,4 +1,5 @@
 import type { Observable } from 'rxjs'
+import type { ArchiveOptions, ArchiveTarget } from 'rxraft/archive'
 import type { LeaveOptions, ReplicaOptions } from 'rxraft/replica'
 import type { SecurityOptions } from './access/securityOptions.ts'
 import type { Address, Member, MemberAddresses } from '../extensions/admin/addresses.ts'
@@ -66,6 +67,8 @@ export interface ServeOptions extends SecurityOptions, LimitOptions, Tuning {
    * completes. Default: never.
    */
   readonly stop$?: Observable<unknown>
+  /** Where the leader keeps backups. Default: nowhere. */
+  readonly archive?: ArchiveOptions & { readonly target: ArchiveTarget }
   /** What these options were made from, for `rxraft debug`. */
   readonly settings?: readonly Setting[]
 }

@@ -41,6 +41,24 @@ export function parseInteger(text: string): number {
   throw new Error(`"${text}" should be a whole number, at least 1`)
 }
 
+const UNITS = [
+  [/^s(ec(ond)?s?)?$/, 1_000],
+  [/^m(in(ute)?s?)?$/, 60_000],
+  [/^h(ours?)?$/, 3_600_000],
+  [/^d(ays?)?$/, 86_400_000],
+  [/^w(eeks?)?$/, 604_800_000],
+] as const
+
+/** Parses a time such as `90s`, `1.5h` or `7 days` into milliseconds. A bare number could mean any of these. */
+export function parseDuration(text: string): number {
+  const [, count, unit = ''] = /^\s*(\d{1,9}(?:\.\d+)?)\s*([a-z]+)\s*$/.exec(text) ?? []
+  const [, size] = UNITS.find(([name]) => name.test(unit)) ?? []
+  if (size !== undefined && Number(count) * size >= 1_000) return Math.round(Number(count) * size)
+  throw new Error(
+    `"${text}" should be a time of at least 1s with its unit, such as 90s, 30m, 12h or 7d`,
+  )
+}
+
 /** Parses `MIN-MAX`. */
 export function parseRange(text: string): readonly [min: number, max: number] {
   const [, min, max] = /^(\d+)-(\d+)$/.exec(text) ?? []

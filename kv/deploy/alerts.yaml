@@ -157,6 +157,16 @@ groups:
           summary: '{{ $labels.instance }} is at its {{ $labels.resource }} limit.'
           description: Delete data, or raise the limit. Until then, the cluster refuses puts, new jobs and commands with `grows`. Reads, deletes, workers and all other commands go on. A full learner of an application refuses nothing, and its own option `full$` only commands with `grows`. See docs/operate/limits.md.
 
+      # Only the leader has these metrics, so the rule drops `instance` to last across elections.
+      - alert: RxraftBackupsLate
+        expr: max by (job, target) (rxraft_archive_lag_seconds > 2 * rxraft_archive_interval_seconds
+          or rxraft_archive_failing == 1)
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Backups of {{ $labels.job }} to {{ $labels.target }} fail, or are late.'
+          description: Look for `archive-failed` in the log of the leader. `rxraft status` says what a loss of all servers would cost now.
+
       - alert: RxraftCertificateExpiring
         expr: rxraft_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 5m

@@ -1,7 +1,7 @@
 import type { Observable, Subscription } from 'rxjs'
 import type { Session } from '../protocol/requests/sessions.ts'
 import type { Step } from '../protocol/turn.ts'
-import type { Millis, NodeId } from '../protocol/types.ts'
+import type { Index, Millis, NodeId } from '../protocol/types.ts'
 import type { AdapterFacts } from './adapterTypes.ts'
 
 /** Why a server has refused the connection of a client. */
@@ -52,6 +52,23 @@ export interface MemoryUsage {
   /** The server has warned with `memory-high`. */
   readonly isHigh: boolean
   readonly isFull: boolean
+}
+
+/** How far a target of `rxraft/archive` is behind its cluster. Only the leader knows it. */
+export interface ArchiveStatus {
+  /** The name of the target. */
+  readonly target: string
+  /** The option of that name. */
+  readonly backupEvery: Millis
+  /** The last entry of the newest backup, and its time in ms since 1970. Both are missing while none is known. */
+  readonly index?: Index
+  readonly time?: number
+  /** The entries that a loss of all servers would cost now. */
+  readonly lag: number
+  /** The oldest of them is at most this old. Without a known backup: the time for which this server has led. */
+  readonly behind: Millis
+  /** Whether the last attempt has failed. */
+  readonly isFailing: boolean
 }
 
 /** What a tool such as `rxraft/admin` needs to operate a node that it has not created. */

@@ -105,6 +105,10 @@ export async function verifyBackup(
   }
 }
 
+/** Reads only the first bytes of a backup. For rxraft's own entry points: it may change in any release. */
+export const readBackupHeader = async (backup: BackupSource): Promise<BackupHeader> =>
+  (await new BackupReader(backup, {}).beginning()).header
+
 /** Reads and checks a backup: first `header`, then `bodies`. Both throw if it is damaged. */
 export class BackupReader {
   readonly #bytes: ByteReader
@@ -134,6 +138,14 @@ export class BackupReader {
   }
 
   async header(): Promise<BackupHeader> {
+    const { hasFacts } = await this.beginning()
+    if (hasFacts) this.facts = await this.#readFacts()
+    this.options.onProgress?.(this.summary)
+    return this.#header
+  }
+
+  /** Reads no further than the header. */
+  async beginning(): Promise<{ header: BackupHeader; hasFacts: boolean }> {
     const start = await this.#bytes.read(STORE_LINE.length)
     const line = String.fromCharCode(...start)
     if (line === STORE_LINE) this.#keys = 0
@@ -145,9 +157,7 @@ export class BackupReader {
     this.form = form
     if ((this.#header.seal ?? 0) > LATEST_LEVEL)
       throw this.#invalid('has the rules of a later rxraft: upgrade rxraft')
-    if (line === FACTS_LINE || line === PARCELS_LINE) this.facts = await this.#readFacts()
-    this.options.onProgress?.(this.summary)
-    return this.#header
+    return { header, hasFacts: line === FACTS_LINE || line === PARCELS_LINE }
   }
 
   async #readFacts(): Promise<SavedFacts> {

@@ -5,6 +5,7 @@ import { withinHeap } from '../../lib/codec/heap.ts'
 import { memoryOf } from '../../lib/codec/memory.ts'
 import type { Described, Storage, Transport } from '../../lib/types/adapterTypes.ts'
 import type { Dispatcher } from './dispatcher.ts'
+import { ARCHIVES, type ArchiveRecords } from '../../lib/support/archives.ts'
 import { emitEach } from '../../lib/support/emitEach.ts'
 import { TIME, type Time } from '../../lib/support/time.ts'
 import type { ClientCounts, Datagram, NodeTools } from '../../lib/types/toolTypes.ts'
@@ -51,8 +52,9 @@ export const createTools = (
     | 'acknowledge'
   >,
   work: Pick<Work, 'finish' | 'beforeClose' | 'viewEnd$'>,
-): NodeTools & { readonly [TIME]: Time } => ({
+): NodeTools & { readonly [TIME]: Time; readonly [ARCHIVES]: ArchiveRecords } => ({
   [TIME]: time,
+  [ARCHIVES]: new Map(),
   describe: () => ({ ...storage.describe?.(), ...transport.describe?.() }),
   askMachine,
   askMembers,

@@ -1,3 +1,4 @@
+import type { ArchiveStatus } from '../../lib/types/toolTypes.ts'
 import type { Histogram, Metrics, PeerMetrics } from './types.ts'
 
 /** The samples of one name in Prometheus. */
@@ -18,8 +19,8 @@ export type Labels = Readonly<Record<string, string>>
 
 /** Gives the metrics the names and units of Prometheus. */
 export const familiesOf = (metrics: Metrics): Family[] =>
-  [gauges, ofLevel, counters, histograms, ofPeers, ofClients, ofConsumers].flatMap((some) =>
-    some(metrics),
+  [gauges, ofLevel, counters, histograms, ofPeers, ofClients, ofConsumers, ofArchives].flatMap(
+    (some) => some(metrics),
   )
 
 const family =
@@ -129,6 +130,21 @@ function ofConsumers({ consumers = [] }: Metrics): Family[] {
     gauge('consumer_position', 'The last entry that a consumer has handled.', each('position')),
     gauge('consumer_lag_commits', 'Commits that wait for a consumer.', each('lag')),
     gauge('consumer_blocked', 'Whether a consumer is paused, or its commits are gone.', blocked),
+  ]
+}
+
+function ofArchives({ archives = [] }: Metrics): Family[] {
+  const each = (read: (archive: ArchiveStatus) => Sample['value']): Sample[] =>
+    archives.map((it) => ({ labels: { target: it.target }, value: read(it) }))
+  const lags = each(({ lag }) => lag)
+  const ages = each(({ behind }) => seconds(behind))
+  const intervals = each(({ backupEvery }) => seconds(backupEvery))
+  const failing = each(({ isFailing }) => Number(isFailing))
+  return [
+    gauge('archive_lag_entries', 'Entries that a loss of all servers would cost.', lags),
+    gauge('archive_lag_seconds', 'Highest age of the first of these entries.', ages),
+    gauge('archive_interval_seconds', 'Time from one backup to the next.', intervals),
+    gauge('archive_failing', 'Whether the last attempt has failed.', failing),
   ]
 }
 

@@ -4,6 +4,7 @@ import { HOT } from '../../lib/boundary/nodeRows.ts'
 import { threadOf } from '../../lib/boundary/thread.ts'
 import { ConfigError } from '../../lib/protocol/errors.ts'
 import type { Millis } from '../../lib/protocol/types.ts'
+import { archivesOf } from '../../lib/support/archives.ts'
 import { monotonicScheduler } from '../../lib/support/monotonic.ts'
 import type { CallCounts, RaftNode, Status } from '../../lib/types/node.ts'
 import type { ClientCounts, RefusalReason } from '../../lib/types/toolTypes.ts'
@@ -58,7 +59,13 @@ export function metrics(
       // A witness sees no commands, so each consumer would seem to make progress there.
       const isWitness = status.members.witnesses?.includes(status.id) === true
       const consumers = isWitness ? [] : node.consumerStatus?.()
-      subscriber.next({ ...measured, ...healing, ...clients(), ...(consumers && { consumers }) })
+      const archives = archivesOf(node, status.appliedIndex, measured.at)
+      const optional = {
+        ...healing,
+        ...(consumers && { consumers }),
+        ...(archives && { archives }),
+      }
+      subscriber.next({ ...measured, ...clients(), ...optional })
     }
     subscriber.add(
       node.trace$!.subscribe({

@@ -1,7 +1,7 @@
 import type { Index, Millis, NodeId, Term } from '../../lib/protocol/types.ts'
 import type { DueSeal, ReadCounts, RoleName } from '../../lib/types/node.ts'
 import type { ConsumerStatus } from '../../lib/types/streams.ts'
-import type { ClientCounts } from '../../lib/types/toolTypes.ts'
+import type { ArchiveStatus, ClientCounts } from '../../lib/types/toolTypes.ts'
 
 /**
  * What a node has done, and how it is now. Plain values: ready for JSON and for `structuredClone`. Counters begin at 0
@@ -55,6 +55,8 @@ export interface Metrics {
   readonly consumers?: readonly ConsumerStatus[]
   /** The clients of this server. Missing if the object that `metrics` got has no `tools`. */
   readonly clients?: Readonly<ClientCounts>
+  /** Only of a leader that runs `archive`: one for each target. */
+  readonly archives?: readonly ArchiveStatus[]
   /** How late the event loop runs its timers. */
   readonly eventLoopDelay: Histogram
 }

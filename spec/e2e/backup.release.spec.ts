@@ -106,7 +106,10 @@ test('the commands of the pages on backups work as they are written', async () =
   const store = 'docs/store/operating.md'
   const [section] = /^## Back up[^]*?^## /m.exec(readFileSync(store, 'utf8'))!
   const blocks = [...blocksOf('docs/operate/backups.md'), ...blocksOf(store, section)]
-  for (const { code } of blocks.filter((it) => it.language === 'sh')) {
+  // spec/release/archive.spec.ts runs the commands that need a bucket.
+  for (const { code } of blocks.filter(
+    (it) => it.language === 'sh' && !it.code.includes('s3://'),
+  )) {
     const script = code
       .replaceAll(/:([78])101/g, (_, kind) => `:${kind === '7' ? peer : http}`)
       .replaceAll(/^rxraft/gm, `'${process.execPath}' '${cli}'`)

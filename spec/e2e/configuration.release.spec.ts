@@ -79,6 +79,9 @@ describe('a cluster from one configuration file', () => {
     for (const name of ['position', 'lag_commits', 'blocked']) served.add(`rxraft_consumer_${name}`)
     // Only replicas have this one: spec/extensions/replica/damage.spec.ts shows it.
     served.add('rxraft_damaged_folders')
+    // Only a leader with an archive has these: spec/extensions/archive/targets.spec.ts shows them.
+    for (const name of ['lag_entries', 'lag_seconds', 'interval_seconds', 'failing'])
+      served.add(`rxraft_archive_${name}`)
     // Only upgraded clusters have these: spec/extensions/admin/seal.spec.ts shows them.
     served.add('rxraft_seal_corrections').add('rxraft_seal_blocking_servers')
     expect(namesIn(readFileSync('docs/reference/metrics.md', 'utf8'))).toEqual(served)

@@ -6,6 +6,7 @@ export const LIBRARY: Readonly<Record<string, string>> = {
   table: 'lib/table/index.ts',
   coordination: 'extensions/coordination/index.ts',
   admin: 'extensions/admin/index.ts',
+  archive: 'extensions/archive/index.ts',
   replica: 'extensions/replica/index.ts',
   thread: 'extensions/thread/index.ts',
   metrics: 'node/metrics/index.ts',

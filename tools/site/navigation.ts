@@ -26,7 +26,7 @@ const GROUPS = [
   [
     'Reference',
     'reference',
-    'exports node options machines replicas deploy-checks tables sqlite coordination clients recipes adapters errors command-line http-api metrics log-events performance runtimes',
+    'exports node options machines replicas deploy-checks tables sqlite coordination clients archive recipes adapters errors command-line http-api metrics log-events performance runtimes',
   ],
   ['Old releases', 'changelog', 'old-releases'],
   ['For contributors', 'internals', 'architecture vocabulary laws'],

@@ -1,5 +1,6 @@
 import { firstValueFrom, filter, timeout } from 'rxjs'
 import { whyLeaderless, type Status } from 'rxraft'
+import { archivesOf } from 'rxraft/internal'
 import { confirmedId } from '../membership/identities.ts'
 import { diagnosisOf, type DiagnosisSources } from '../monitoring/diagnosis.ts'
 import { listedMembers } from '../memberList.ts'
@@ -50,6 +51,7 @@ async function status(service: StatusServices): Promise<HttpReply> {
     ...(await diagnosisOf(service, known)),
     limits: service.limits?.usage(),
     waiting: latestOf(node.waiting$),
+    archives: archivesOf(node, now.appliedIndex, Date.now()),
     ...(service.tunnelTo && { relays: true }),
     ...(access && { access }),
   })

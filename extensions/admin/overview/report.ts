@@ -1,4 +1,5 @@
 import type {
+  ArchiveStatus,
   ClientCounts,
   ConsumerStatus,
   DueSeal,
@@ -77,6 +78,8 @@ export interface Facts {
   readonly data: string
   /** Its clients, and the refusals since its start. Servers up to 0.6 do not count them. */
   readonly clients: Readonly<ClientCounts> | null
+  /** Only a leader that runs `archive` has them. */
+  readonly archives: readonly ArchiveStatus[] | null
   /** How late timers run, in ms. */
   readonly eventLoopDelay: number
   readonly snapshotAt: Time

@@ -6,6 +6,7 @@ import { boundaryOf } from '../../../lib/boundary/boundary.ts'
 import type { Codec } from '../../../lib/codec.ts'
 import { decodeRequest } from '../../../lib/codec/decode.ts'
 import { withinHeap } from '../../../lib/codec/heap.ts'
+import { setArchive, type ArchiveRecord } from '../../../lib/support/archives.ts'
 import type { Ruled } from '../../../lib/support/commandRules.ts'
 import type { ClientCounts, RefusalReason } from '../../../lib/types/toolTypes.ts'
 import type { MetricsOptions } from '../../../node/metrics/metrics.ts'
@@ -88,6 +89,7 @@ export function serve(replica: AnyReplica, callee: Callee, host: Host): void {
     hasChanged: (index: number) => hasChanged(replica, index),
     refusalsIn: boundary.timing.refusalsIn,
     countClients: (changes: ClientCounts) => addCounts(tools.clients, changes),
+    setArchive: (target: string, record?: ArchiveRecord) => setArchive(node, target, record),
     get coordination() {
       return host.serverOf(replica)
     },

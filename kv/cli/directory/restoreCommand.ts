@@ -8,6 +8,7 @@ import {
   type Storage,
 } from 'rxraft'
 import { file } from 'rxraft/storage/file'
+import { readArchived, readsArchive, withArchivedOptions, type ArchivedFlags } from './archived.ts'
 import { fillDirectory } from './restore.ts'
 import { shellWord } from '../../../extensions/admin/printable.ts'
 import { formatBackup, formatSize } from '../cluster/backupCommands.ts'
@@ -16,7 +17,7 @@ import type { Io } from '../io.ts'
 import { parseWith } from '../optionParsers.ts'
 import { progressPrinter, readFrom } from '../streams.ts'
 
-interface Flags extends Partial<RestoredServers> {
+interface Flags extends Partial<RestoredServers>, ArchivedFlags {
   readonly data: string
   readonly cluster?: string
   readonly migrations?: number
@@ -29,9 +30,11 @@ interface Restored extends RestoredCluster {
 }
 
 export function addRestoreCommand(program: Command, io: Io): void {
-  program
+  const restoreCommand = program
     .command('restore <file>')
-    .description('make a server of a new cluster from a backup; with -, from standard input')
+    .description(
+      'make a server of a new cluster from a backup or an archive; with -, from standard input',
+    )
     .requiredOption('--data <directory>', "empty directory for the server's log")
     .option('--id <id>', 'id of the server; default: the one that made the backup')
     .option('--cluster <name>', 'name of the new cluster; default: that of the old one')
@@ -44,6 +47,7 @@ export function addRestoreCommand(program: Command, io: Io): void {
       'the file is a SQLite database or dump, and has n migrations already',
       parseWith(parseCount),
     )
+  withArchivedOptions(restoreCommand)
     .option('--json', 'print JSON')
     .action(async (path: string, flags: Flags, command: Command) => {
       const { data } = flags
@@ -52,13 +56,16 @@ export function addRestoreCommand(program: Command, io: Io): void {
         command.error(
           `error: option '--id' is missing: with --${needsId}, name this server, such as --id ${flags.members?.[0] ?? 'a'}`,
         )
-      const restore = flags.migrations === undefined ? fromBackup : fromDatabase
-      const restored = await fillDirectory(data, (draft) => restore(path, draft, flags, io)).catch(
-        (error: unknown) => {
-          if (!(error instanceof ConfigError)) throw error
-          return command.error(`error: option '--${error.option}' is invalid: ${error.message}`)
-        },
-      )
+      const isArchive = readsArchive(path, flags, command)
+      const restore = (draft: string): Promise<Restored> => {
+        if (flags.migrations !== undefined) return fromDatabase(path, draft, flags)
+        const read = fromBackup(draft, flags, io)
+        return isArchive ? readArchived(path, flags, command, read) : readFrom(path, io, read)
+      }
+      const restored = await fillDirectory(data, restore).catch((error: unknown) => {
+        if (!(error instanceof ConfigError)) throw error
+        return command.error(`error: option '--${error.option}' is invalid: ${error.message}`)
+      })
       const what = restored.backup ? formatBackup(restored.backup) : path
       print(io, flags, { data, ...restored }, () =>
         [`Restored ${what}`, explainTerm(restored), ...nextSteps(restored, flags)].join('\n'),
@@ -71,7 +78,7 @@ function parseCount(text: string): number {
   throw new Error(`"${text}" should be a whole number, 0 or more`)
 }
 
-function fromBackup(path: string, draft: string, flags: Flags, io: Io): Promise<Restored> {
+function fromBackup(draft: string, flags: Flags, io: Io) {
   let { cluster } = flags
   const printProgress = progressPrinter(io, formatSize)
   const onProgress = (progress: BackupSummary): void => {
@@ -80,10 +87,10 @@ function fromBackup(path: string, draft: string, flags: Flags, io: Io): Promise<
   }
   // The storage opens after the header has named the cluster.
   const storage: Storage = (requests) => storageIn(draft, cluster)(requests)
-  return readFrom(path, io, async (backup, name) => ({
+  return async (backup: AsyncIterable<Uint8Array>, name: string): Promise<Restored> => ({
     ...(await restoreCluster(storage, { ...serversOf(flags), backup, name, onProgress })),
     cluster,
-  }))
+  })
 }
 
 async function fromDatabase(path: string, draft: string, flags: Flags): Promise<Restored> {

@@ -2,6 +2,7 @@ import type { Command } from 'commander'
 import { ConfigError } from 'rxraft'
 import { checkOptions } from '../../serve.ts'
 import type { ServeOptions } from '../../serveOptions.ts'
+import { ignoredVariable } from './archiveFlags.ts'
 import { readSettings, withOrigin } from './configuration/readSettings.ts'
 import { SettingError } from './configuration/settingError.ts'
 import { fromCommandLine, misspeltVariables, variableOf } from './configuration/sources.ts'
@@ -40,6 +41,8 @@ export function addConfiguration(command: Command): () => Promise<Configuration>
     const missing = required.find((name) => command.getOptionValue(name) === undefined)
     if (missing !== undefined) fail(formatMissing(missing))
     const flags = command.opts<Flags>()
+    const ignored = ignoredVariable(flags, warnings)
+    if (ignored !== undefined) fail(ignored)
     const options = { ...toServeOptions(flags, fail), settings }
     try {
       checkOptions(options)

@@ -18,6 +18,7 @@ import {
   parseInteger,
   parseWith,
 } from '../optionParsers.ts'
+import { archiveOptions, toArchiveOptions, type ArchiveFlags } from './archiveFlags.ts'
 import { LOG_FORMATS, type LogFlags } from './logger.ts'
 import { HIGHEST_PRIORITY } from '../../../extensions/admin/http/memberChange.ts'
 import { LOG_LEVELS } from '../../../extensions/admin/monitoring/logLine.ts'
@@ -36,7 +37,8 @@ import {
 } from './serveSecurity.ts'
 
 /** Parsed flags, not yet checked against each other. Those of `TUNING` stand beside them. */
-export interface Flags extends LimitFlags, Omit<LogFlags, 'id'>, ReplicaFlags, SecurityFlags {
+export interface Flags
+  extends ArchiveFlags, LimitFlags, Omit<LogFlags, 'id'>, ReplicaFlags, SecurityFlags {
   /** Only a replica may lack `id` and `listen`. */
   readonly id?: string
   readonly data: string
@@ -67,6 +69,7 @@ export const serveFlags = (): Option[] => [
   ...inGroup('Cluster:', [clusterOption()]),
   ...inGroup('Security:', securityOptions()),
   ...inGroup('Behaviour:', [...tuningOptions(), ...limitOptions()]),
+  ...inGroup('Backups:', archiveOptions()),
   ...inGroup('This server:', outputOptions()),
 ]
 
@@ -206,6 +209,7 @@ export function toServeOptions(flags: Flags, fail: Fail): ServeOptions {
       : clusterSettings({ ...flags, id, listen: listen! }, fail)),
     ...toSecurityOptions(flags, fail),
     ...toLimitOptions(flags, fail),
+    ...toArchiveOptions(flags, fail),
     ...tuningFrom((name) => Reflect.get(flags, new Option(TUNING[name][0]).attributeName())),
     ...(adaptiveTimeouts !== undefined && { adaptiveTimeouts: { atLeast: adaptiveTimeouts } }),
     ...(segment !== undefined && { segmentSize: segment }),

@@ -1,6 +1,7 @@
 import type { Key } from './manual.ts'
 import type { Topics } from './remedy.ts'
 import { applications } from './rows/applications.ts'
+import { archives } from './rows/archives.ts'
 import { calls } from './rows/calls.ts'
 import { clients } from './rows/clients.ts'
 import { consumers } from './rows/consumers.ts'
@@ -18,7 +19,16 @@ import { stalls } from './rows/stalls.ts'
 import { starts } from './rows/starts.ts'
 import { status } from './rows/status.ts'
 
-export const inVirtualTime: Topics = { calls, members, machines, stalls, consumers, jobs, replicas }
+export const inVirtualTime: Topics = {
+  calls,
+  members,
+  machines,
+  stalls,
+  consumers,
+  jobs,
+  replicas,
+  archives,
+}
 
 /** These need files, sockets or a process. */
 export const inRealTime: Topics = {
@@ -48,7 +58,8 @@ export const withoutAdvice: readonly Key[] = [
     `leader-known cluster-identified cluster-joined torn-tail space-again descriptor-again memory-freed memory-normal listening
      peer-connected peer-down queue-overflow peer-equal equal-again state-copied state-dropped state-kept replay-unconfirmed database-unconfirmed machine-failed
      consumer-overlaps upgrade-refused backup-lacks-commits members-healed role-changed leader-lost joining joined
-     address-changed member-file-failed access-file-read below-limit leadership-transferred snapshot-taken snapshot-failed`,
+     address-changed member-file-failed access-file-read below-limit leadership-transferred snapshot-taken snapshot-failed
+     archive-resumed archive-branched backup-stored`,
   ),
   ...keys(
     'http',

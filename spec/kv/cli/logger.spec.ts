@@ -45,6 +45,7 @@ it('the table of levels has each code that a source reports', () => {
     'operators',
     'node',
     'adapters',
+    'extensions/archive',
     'extensions/replica',
     'extensions/admin',
     'kv',

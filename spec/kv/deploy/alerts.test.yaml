@@ -381,3 +381,25 @@ tests:
       - expr: count by (alertname, queue) (ALERTS{alertstate="firing"})
         eval_time: 30m
         exp_samples: []
+
+  - name: backups that fail or are late raise an alert, and punctual ones none
+    interval: 1m
+    input_series:
+      - series: rxraft_server_info{job="shop"}
+        values: 1x60
+      - series: rxraft_archive_failing{job="shop",target="down"}
+        values: 1x60
+      - series: rxraft_archive_lag_seconds{job="shop",target="slow"}
+        values: 7200+60x60
+      - series: rxraft_archive_interval_seconds{job="shop",target="slow"}
+        values: 3600x60
+      - series: rxraft_archive_lag_seconds{job="shop",target="fine"}
+        values: 0+60x60
+      - series: rxraft_archive_interval_seconds{job="shop",target="fine"}
+        values: 3600x60
+    promql_expr_test:
+      - expr: count by (alertname, target) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="RxraftBackupsLate",target="down"}', value: 1 }
+          - { labels: '{alertname="RxraftBackupsLate",target="slow"}', value: 1 }

@@ -14,7 +14,7 @@ import {
 } from 'rxjs'
 import { whyLeaderless, type NodeId, type Notice, type Peer, type Step } from 'rxraft'
 import type { Metrics } from 'rxraft/metrics'
-import { isGood } from 'rxraft/internal'
+import { archivesOf, isGood } from 'rxraft/internal'
 import { currentStatus, latestOf } from '../../currentStatus.ts'
 import { listedMembers } from '../../memberList.ts'
 import type { MeasuredLimits } from '../../limitUsage.ts'
@@ -87,6 +87,7 @@ export function watchFacts(
         differsAt: status.difference?.index ?? null,
         blockedConsumers: node.consumerStatus().filter((it) => it.state !== 'running'),
         clients: structuredClone(node.tools.clients),
+        archives: archivesOf(node, appliedIndex, Date.now()) ?? null,
         machineVersion: status.machineVersion,
         versions: status.versions,
         level: status.level ?? null,

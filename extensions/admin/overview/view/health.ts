@@ -1,5 +1,6 @@
 import { spareServers as countSpare } from 'rxraft/internal'
 import type { Health, MarbleView, QuorumView, Sentence } from '../view.ts'
+import { archiveSentences } from './archives.ts'
 import { blockedConsumersOf } from './consumers.ts'
 import {
   capitalize,
@@ -186,6 +187,7 @@ function attention(situation: Situation): Sentence {
       : [[`Start ${formatList(processesOf(down, situation))} again, or replace ${them}.`]]),
     ...(voters.length === 2 && down.length + others.length === 0 ? [[ADD_THIRD]] : []),
     ...(situation.waiting ? [waitingFor(situation)] : []),
+    ...archiveSentences(situation),
   ]
   return parts.flatMap((part, i) => (i === 0 ? part : [' ', ...part]))
 }

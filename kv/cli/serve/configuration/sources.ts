@@ -108,10 +108,12 @@ function unknownKey(options: readonly Option[], key: string): string {
   return `unknown option "${key}": ${advice}`
 }
 
-const takesPath = ({ flags }: Option): boolean => /<(file|directory)>/.test(flags)
+const takesPath = ({ flags }: Option): boolean => /<(file|directory|target)>/.test(flags)
+
+const isUrl = ({ flags }: Option, text: string): boolean =>
+  flags.endsWith('<target>') && text.includes('://')
 
 function assignmentsOf(option: Option, { key, value }: Field, path: string): Assignment[] {
-  const isPath = takesPath(option)
   const assign = (item: Value, prefix = ''): Assignment => {
     const origin = `${path}:${item.line}`
     if (item.type !== 'scalar' || item.text === '') {
@@ -119,6 +121,7 @@ function assignmentsOf(option: Option, { key, value }: Field, path: string): Ass
       const expected = /<.*>/.exec(option.flags)?.[0] ?? 'true or false'
       throw new SettingError(origin, `"${key}" has ${found}: expected ${expected}`)
     }
+    const isPath = takesPath(option) && !isUrl(option, item.text)
     const fault = misreadingOf(prefix + item.written, isPath)
     if (fault !== undefined) throw new SettingError(origin, `"${key}" has ${fault}`)
     return { option, origin, text: isPath ? resolve(dirname(path), item.text) : prefix + item.text }

@@ -1,0 +1,70 @@
+import { ConfigError, InvalidBackup, type Index } from 'rxraft'
+import { catalogOf, type Listed } from './catalog.ts'
+import { checkNames } from './checkNames.ts'
+import { BACKUPS, FORMAT, originOf } from './keys.ts'
+import { bytesOf } from './parts.ts'
+import { checkTarget, nameOf, type ArchiveTarget } from './targets/target.ts'
+
+/** Options of `backupsIn`. */
+export interface LineageOptions {
+  /** The lineage to read, or its first characters. Default: the only one. */
+  readonly lineage?: string | undefined
+}
+
+/** A backup in a target. It gives its bytes as `node.backup()` does, so `restoreCluster` and `verifyBackup` take it. */
+export interface ArchivedBackup extends AsyncIterable<Uint8Array> {
+  readonly lineage: string
+  /** The last entry in it. */
+  readonly index: Index
+  /** Milliseconds since 1970. It has every write that was acknowledged before. */
+  readonly time: number
+}
+
+/**
+ * Lists the finished backups of a target, with the newest last.
+ *
+ * ```ts
+ * const backups = await backupsIn(folder('/mnt/backups'))
+ * await restoreCluster(file('./data/a'), { backup: backups.at(-1)!, id: 'a' })
+ * ```
+ *
+ * Rejects with `ConfigError` if it would have to choose among lineages, with `InvalidBackup` if there is no backup, and
+ * with the errors of the target.
+ */
+export async function backupsIn(
+  target: ArchiveTarget,
+  options: LineageOptions = {},
+): Promise<readonly ArchivedBackup[]> {
+  checkTarget('backupsIn', target)
+  checkNames('backupsIn', options)
+  const keys = await target.list(BACKUPS)
+  // An older backup must not pass for the newest.
+  if (keys.some((key) => (originOf(key)?.format ?? FORMAT) > FORMAT))
+    throw new InvalidBackup(`${nameOf(target)} has backups in a later format: upgrade rxraft`)
+  const finished = catalogOf(keys).filter(({ state }) => state !== 'unfinished')
+  if (finished.length === 0)
+    throw new InvalidBackup(
+      `${nameOf(target)} has no backup: expected the place that contains the folder rxraft-archive`,
+    )
+  const lineage = chosen(finished, options.lineage)
+  return finished
+    .filter((it) => it.lineage === lineage)
+    .map((it) => ({
+      lineage,
+      index: it.index,
+      time: it.time,
+      [Symbol.asyncIterator]: () => bytesOf(target, it)[Symbol.asyncIterator](),
+    }))
+}
+
+function chosen(backups: readonly Listed[], wanted: string | undefined): string {
+  const all = [...new Set(backups.map(({ lineage }) => lineage))]
+  if (wanted !== undefined && all.includes(wanted)) return wanted
+  const fitting = all.filter((lineage) => lineage.startsWith(wanted ?? ''))
+  if (fitting.length === 1) return fitting[0]!
+  const described = all.map((lineage) => {
+    const { index, time } = backups.findLast((it) => it.lineage === lineage)!
+    return `${lineage} (up to index ${index}, ${new Date(time).toISOString()})`
+  })
+  throw new ConfigError('lineage', wanted, `one of ${described.join(', ')}`)
+}

@@ -1,0 +1,23 @@
+// A replica that archives to `s3://backups/shop`. It adds a row for each line of its input, and prints each backup.
+import { createInterface } from 'node:readline'
+import { archive, encrypted, s3 } from 'rxraft/archive'
+import { replica, type ReplicaOptions } from 'rxraft/replica'
+import { shop } from './archiveShop.ts'
+
+type Place = Pick<ReplicaOptions<never, never, never>, 'directory' | 'discover' | 'listen'>
+
+const { publicKey, ...place } = JSON.parse(process.argv[2]!) as Place & { publicKey?: string }
+const node = await replica({
+  ...place,
+  machine: shop,
+  secret: 'a secret that only these specs use',
+})
+const target = s3('s3://backups/shop')
+archive(node, publicKey ? encrypted(target, { publicKey }) : target, {
+  backupEvery: 1_000,
+}).subscribe(({ time }) => console.log(`stored ${time}`))
+
+for await (const line of createInterface(process.stdin)) {
+  const rows = await node.apply(line)
+  console.log(`applied ${rows} ${Date.now()}`)
+}
