@@ -292,7 +292,8 @@ export const layers = [
   ),
   imports(
     ['extensions/archive/'],
-    ['rxjs', 'rxraft*', 'node:*', './extensions/archive/*', './adapters/disk/*'],
+    // In `rxraft/internal`, the reader of backups would reach the bundles of browsers.
+    ['rxjs', 'rxraft*', 'node:*', './extensions/archive/*', './adapters/disk/*', './node/backup/*'],
     { allowTypes: ['age-encryption', 's3mini'] },
   ),
   imports(['extensions/admin/'], ['*', './extensions/admin/*'], { refuse: ['rxraft/kv'] }),

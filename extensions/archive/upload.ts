@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { readBackupHeader } from 'rxraft/internal'
+import { readBackupHeader } from '../../node/backup/format.ts'
 import { BACKUPS, keyOf, partOf, type BackupName } from './keys.ts'
 import { partsOf } from './parts.ts'
 import type { ArchiveTarget } from './targets/target.ts'

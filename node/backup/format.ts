@@ -105,7 +105,7 @@ export async function verifyBackup(
   }
 }
 
-/** Reads only the first bytes of a backup. For rxraft's own entry points: it may change in any release. */
+/** Reads only the first bytes of a backup. */
 export const readBackupHeader = async (backup: BackupSource): Promise<BackupHeader> =>
   (await new BackupReader(backup, {}).beginning()).header
 

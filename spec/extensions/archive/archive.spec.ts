@@ -178,7 +178,7 @@ it('the metrics of the leader say what a loss of all servers would cost', async 
   await s.pass(11_000)
   expect(await statusAt(s, 'a')).toEqual([{ ...known, lag: 0, behind: 0 }])
   for (let i = 0; i < 3; i++) await s.apply('a')
-  const [{ lag, behind }] = (await statusAt(s, 'a')) as [{ lag: number; behind: number }]
+  const { lag, behind } = (await statusAt(s, 'a'))![0]!
   // The idle time before the last listing does not count.
   expect([lag, Math.floor(behind / 1_000)]).toEqual([s.status('a').appliedIndex - index, 1])
   expect(await statusAt(s, 'b')).toBeUndefined()

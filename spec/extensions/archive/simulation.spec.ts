@@ -32,7 +32,7 @@ it.each(SEEDS)(
     const acknowledged: { time: number; state: unknown }[] = []
     const start = (id: string): void => {
       s.start(id)
-      duringTest(s.node(id).commits$, ({ index, result }) => states.set(index, result as number))
+      duringTest(s.node(id).commits$, (it) => it.ok && states.set(it.index, it.result as number))
     }
     const later = (ms: number) => new Promise<void>((done) => s.cluster.clock.after(ms, done))
     const faults = [
