@@ -7,6 +7,7 @@ import { Packr } from 'msgpackr'
 import { config, of, Subject } from 'rxjs'
 import { combine, defineMachine, msgpack, raft } from 'rxraft'
 import { admin, type Admin } from 'rxraft/admin'
+import { archive, folder } from 'rxraft/archive'
 import { coordination } from 'rxraft/coordination'
 import { file } from 'rxraft/storage/file'
 import { describe, expect, it, onTestFinished } from 'vitest'
@@ -143,9 +144,11 @@ describe('admin()', () => {
     const nodes = [
       (await three(() => counter)).nodes[0]!,
       connected(raft({ id: 'a', machine: combine(coordination), log: false, storage, transport })),
+      single(),
     ]
     const urls = await Promise.all(nodes.map((node) => served(admin(node as AnyNode, { token }))))
     duringTest((nodes[0] as AnyNode).consume('mailer', () => undefined))
+    duringTest(archive(nodes[2] as AnyNode, folder(newDirectory())))
     const names = readFileSync('kv/deploy/alerts.yaml', 'utf8').match(/\brxraft_\w+/g)!
     const missing = async () => {
       const replies = await Promise.all(urls.map((url) => ask(url, '/metrics', { headers })))
