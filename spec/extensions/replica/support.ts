@@ -1,10 +1,11 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { filter, firstValueFrom } from 'rxjs'
 import type { Members, RaftNode } from 'rxraft'
 import { onTestFinished } from 'vitest'
 import { freePorts } from '../../../tools/rig/ports.ts'
+import { removeDirectory } from '../../support/removeDirectory.ts'
 
 export const secret = 'a secret that only these specs use'
 
@@ -15,7 +16,7 @@ export const counter = {
 
 export function newDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), 'rxraft-replica-'))
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }))
+  onTestFinished(() => removeDirectory(directory))
   return directory
 }
 
