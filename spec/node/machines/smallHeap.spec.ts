@@ -8,11 +8,15 @@ import { freePort } from '../../../tools/rig/ports.ts'
 import { forTest } from '../../support/forTest.ts'
 import { removeDirectory } from '../../support/removeDirectory.ts'
 
+/** What dies during V8's incremental marking counts as alive. On a starved host that takes so long that it doubles the heap. */
+const ONLY_LIVE_DATA = '--no-incremental-marking'
+
 async function outcomesOf(argumentsFor: (program: string, values: string[]) => string[]) {
   const directory = mkdtempSync(join(tmpdir(), 'rxraft-heap-'))
   onTestFinished(() => removeDirectory(directory))
   const program = compile('spec/node/machines/smallHeapProcess.ts', { rxraft: 'dist' })
-  const child = forTest(startNode(argumentsFor(program, [directory, String(await freePort())])))
+  const values = [directory, String(await freePort())]
+  const child = forTest(startNode([ONLY_LIVE_DATA, ...argumentsFor(program, values)]))
   for (let i = 0; (await child.line(i)) !== 'end';) i++
   return child.lines().slice(0, -1)
 }
