@@ -292,8 +292,8 @@ export const layers = [
   ),
   imports(
     ['extensions/archive/'],
-    // In `rxraft/internal`, the reader of backups would reach the bundles of browsers.
-    ['rxjs', 'rxraft*', 'node:*', './extensions/archive/*', './adapters/disk/*', './node/backup/*'],
+    // A replay drives the node's own machines, which must not reach browsers through `rxraft/internal`.
+    ['rxjs', 'rxraft*', 'node:*', './extensions/archive/*', './adapters/disk/*', ...BASE],
     { allowTypes: ['age-encryption', 's3mini'] },
   ),
   imports(['extensions/admin/'], ['*', './extensions/admin/*'], { refuse: ['rxraft/kv'] }),
@@ -304,7 +304,10 @@ export const layers = [
   },
   imports(['tools/playground/build.ts'], ['*', './tools/build/*']),
   imports(['kv/cli/'], ['*', './kv/*', './extensions/admin/*']),
-  imports(['kv/cli/directory/'], ['*', './kv/*', './extensions/admin/*', './adapters/disk/*']),
+  imports(
+    ['kv/cli/directory/'],
+    ['*', './kv/*', './extensions/admin/*', './extensions/archive/*', './adapters/disk/*'],
+  ),
 
   without(
     [

@@ -1,4 +1,4 @@
-import { EMPTY, map, type Observable } from 'rxjs'
+import { EMPTY, filter, map, type Observable } from 'rxjs'
 import type { BackupOptions } from 'rxraft'
 import { archive, type ArchivableNode } from 'rxraft/archive'
 import { logLine, type LogLine } from '../extensions/admin/monitoring/logLine.ts'
@@ -13,6 +13,7 @@ export function archiveStore(node: ArchivableNode, options: ServeOptions): Obser
   const store = { cluster: options.cluster, version: VERSION }
   const backup = (given?: BackupOptions) => node.backup({ ...given, store })
   return archive({ ...node, backup }, target, times).pipe(
+    filter(({ kind }) => kind === 'backup'),
     map(({ index, bytes }) =>
       logLine(
         'backup-stored',

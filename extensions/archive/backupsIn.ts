@@ -1,7 +1,7 @@
 import { ConfigError, InvalidBackup, type Index } from 'rxraft'
 import { catalogOf, type Listed } from './catalog.ts'
 import { checkNames } from './checkNames.ts'
-import { BACKUPS, FORMAT, originOf } from './keys.ts'
+import { BACKUPS, isLaterFormat } from './keys.ts'
 import { bytesOf } from './parts.ts'
 import { checkTarget, nameOf, type ArchiveTarget } from './targets/target.ts'
 
@@ -37,24 +37,34 @@ export async function backupsIn(
 ): Promise<readonly ArchivedBackup[]> {
   checkTarget('backupsIn', target)
   checkNames('backupsIn', options)
+  return (await finishedBackups(target, options.lineage)).map((it) => ({
+    lineage: it.lineage,
+    index: it.index,
+    time: it.time,
+    [Symbol.asyncIterator]: () => bytesOf(target, it)[Symbol.asyncIterator](),
+  }))
+}
+
+/** An older state must not pass for the newest. */
+export function checkFormat(target: ArchiveTarget, keys: readonly string[]): void {
+  if (keys.some(isLaterFormat))
+    throw new InvalidBackup(`${nameOf(target)} has objects in a later format: upgrade rxraft`)
+}
+
+/** Resolves with at least one, all of the same lineage. */
+export async function finishedBackups(
+  target: ArchiveTarget,
+  wanted: string | undefined,
+): Promise<Listed[]> {
   const keys = await target.list(BACKUPS)
-  // An older backup must not pass for the newest.
-  if (keys.some((key) => (originOf(key)?.format ?? FORMAT) > FORMAT))
-    throw new InvalidBackup(`${nameOf(target)} has backups in a later format: upgrade rxraft`)
+  checkFormat(target, keys)
   const finished = catalogOf(keys).filter(({ state }) => state !== 'unfinished')
   if (finished.length === 0)
     throw new InvalidBackup(
       `${nameOf(target)} has no backup: expected the place that contains the folder rxraft-archive`,
     )
-  const lineage = chosen(finished, options.lineage)
-  return finished
-    .filter((it) => it.lineage === lineage)
-    .map((it) => ({
-      lineage,
-      index: it.index,
-      time: it.time,
-      [Symbol.asyncIterator]: () => bytesOf(target, it)[Symbol.asyncIterator](),
-    }))
+  const lineage = chosen(finished, wanted)
+  return finished.filter((it) => it.lineage === lineage)
 }
 
 function chosen(backups: readonly Listed[], wanted: string | undefined): string {
@@ -64,7 +74,7 @@ function chosen(backups: readonly Listed[], wanted: string | undefined): string 
   if (fitting.length === 1) return fitting[0]!
   const described = all.map((lineage) => {
     const { index, time } = backups.findLast((it) => it.lineage === lineage)!
-    return `${lineage} (up to index ${index}, ${new Date(time).toISOString()})`
+    return `${lineage} (last backup at index ${index}, ${new Date(time).toISOString()})`
   })
   throw new ConfigError('lineage', wanted, `one of ${described.join(', ')}`)
 }

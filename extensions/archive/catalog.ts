@@ -1,4 +1,3 @@
-import type { Index } from 'rxraft'
 import { partOf, type BackupName, type Part } from './keys.ts'
 
 /** A backup, as far as a listing shows it. */
@@ -34,14 +33,10 @@ export const isWhole = ({ state }: Listed): boolean => state === 'whole'
 const branchOf = (lineage: string): number => Number(lineage.split('-')[1] ?? 1)
 
 /** The lineage that a cluster continues: the last one of its identity. */
-export function lineageOf(identity: string, all: readonly Listed[]): string {
-  const own = all.map(({ lineage }) => lineage).filter((it) => it.split('-')[0] === identity)
+export function lineageOf(identity: string, known: readonly string[]): string {
+  const own = known.filter((it) => it.split('-')[0] === identity)
   return own.reduce((a, b) => (branchOf(b) > branchOf(a) ? b : a), identity)
 }
-
-/** A backup beyond the committed entries proves another history: the directories were copied or rolled back. */
-export const isAhead = (backups: readonly Listed[], committed: Index): boolean =>
-  backups.some(({ index }) => index > committed)
 
 export const nextLineage = (lineage: string): string =>
   `${lineage.split('-')[0]}-${branchOf(lineage) + 1}`

@@ -5,6 +5,8 @@ const NAMES = {
   backupsIn: 'lineage',
   encrypted: 'publicKey secretKey',
   folder: '',
+  openArchive: 'machine codec lineage time index force',
+  replayArchive: 'machine codec lineage from to query force',
   s3: 'endpoint region accessKeyId secretAccessKey',
 }
 

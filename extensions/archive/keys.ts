@@ -1,8 +1,10 @@
 // The names of objects. They say all that a leader needs to know, because it cannot read what it has encrypted.
-import type { Index } from 'rxraft'
+import { randomBytes } from 'node:crypto'
+import type { Index, Term } from 'rxraft'
 
 export const BACKUPS = 'rxraft-archive/backups/'
-export const FORMAT = 1
+const LOG = 'rxraft-archive/log/'
+const FORMAT = 1
 
 /** The end of a key that `encrypted` has stored. */
 export const ENCRYPTED = '.age'
@@ -28,11 +30,16 @@ export interface Part extends BackupName {
   readonly isDraft: boolean
 }
 
+export const randomName = (): string => randomBytes(4).toString('hex')
+
+const stampOf = (time: number): string => new Date(time).toISOString().replace(/[-:.]/g, '')
+
+const timeIn = (stamp: string): number => Date.parse(stamp.replace(STAMP, '$1-$2-$3T$4:$5:$6.$7Z'))
+
 export function keyOf(name: BackupName, number: number, isLast: boolean): string {
   const { lineage, time, index, random } = name
-  const stamp = new Date(time).toISOString().replace(/[-:.]/g, '')
   const part = `${String(number).padStart(6, '0')}${isLast ? '.last' : ''}`
-  return `${BACKUPS}${lineage}/v${FORMAT}-${stamp}-${index}-${random}.${part}.gz`
+  return `${BACKUPS}${lineage}/v${FORMAT}-${stampOf(time)}-${index}-${random}.${part}.gz`
 }
 
 const ANY_FORMAT = /^([\da-f]+(?:-\d+)?)\/v(\d+)-(.*)$/
@@ -40,9 +47,7 @@ const STAMP = /(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)(\d{3})Z/
 const PART = /^(\d{8}T\d{9}Z)-(\d{1,16})-([\da-f]{8})\.(\d{6,})(\.last)?\.gz(?:\.age)?(\.new)?$/
 
 /** Returns `undefined` for a file that is not of any archive. */
-export function originOf(
-  key: string,
-): { lineage: string; format: number; rest: string } | undefined {
+function originOf(key: string): { lineage: string; format: number; rest: string } | undefined {
   const match = key.startsWith(BACKUPS) ? ANY_FORMAT.exec(key.slice(BACKUPS.length)) : null
   return match ? { lineage: match[1]!, format: Number(match[2]), rest: match[3]! } : undefined
 }
@@ -52,8 +57,63 @@ export function partOf(key: string): Part | undefined {
   const origin = originOf(key)
   const [, stamp, index, random, number, last, draft] = PART.exec(origin?.rest ?? '') ?? []
   if (origin?.format !== FORMAT || stamp === undefined) return undefined
-  const time = Date.parse(stamp.replace(STAMP, '$1-$2-$3T$4:$5:$6.$7Z'))
+  const time = timeIn(stamp)
   if (Number.isNaN(time)) return undefined
   const name = { lineage: origin.lineage, time, index: Number(index), random: random! }
   return { ...name, key, number: Number(number), isLast: !!last, isDraft: !!draft }
 }
+
+/** An object with consecutive entries of the log. */
+export interface SegmentName {
+  readonly key: string
+  readonly first: Index
+  readonly last: Index
+  /** The term of the last entry. */
+  readonly term: Term
+  /** Milliseconds since 1970. The last entry was applied by then. */
+  readonly time: number
+  readonly isDraft: boolean
+}
+
+/** Segments lie in folders, and an empty object names each folder. So a leader never lists the whole log. */
+export interface Folder {
+  /** The key of that object. */
+  readonly key: string
+  readonly prefix: string
+  /** The first entry of its first segment. */
+  readonly first: Index
+}
+
+export const logOf = (lineage: string): string => `${LOG}${lineage}/`
+export const foldersOf = (lineage: string): string => `${logOf(lineage)}folders/`
+
+export function newFolder(lineage: string, first: Index): Folder {
+  const name = `${first}-${randomName()}`
+  return { key: foldersOf(lineage) + name, prefix: `${logOf(lineage)}${name}/`, first }
+}
+
+export function folderOf(key: string): Folder | undefined {
+  const [, log, name, first] = /^(.*\/)folders\/((\d{1,16})-[\da-f]{8})(?:\.age)?$/.exec(key) ?? []
+  return name === undefined ? undefined : { key, prefix: `${log}${name}/`, first: Number(first) }
+}
+
+export const segmentKey = (
+  { prefix }: Folder,
+  { time, first, last, term }: Omit<SegmentName, 'key' | 'isDraft'>,
+): string => `${prefix}v${FORMAT}-${stampOf(time)}-${first}-${last}-${term}-${randomName()}.gz`
+
+const SEGMENT = /\/v1-(\d{8}T\d{9}Z)-(\d+)-(\d+)-(\d+)-[\da-f]{8}\.gz(?:\.age)?(\.new)?$/
+
+/** Returns the segments among these keys, in the order of their first entries. */
+export const segmentsIn = (keys: readonly string[]): SegmentName[] =>
+  keys
+    .flatMap((key) => {
+      const [, stamp = '', first, last, term, draft] = SEGMENT.exec(key) ?? []
+      const numbers = { first: Number(first), last: Number(last), term: Number(term) }
+      const time = timeIn(stamp)
+      return Number.isNaN(time) ? [] : { key, ...numbers, time, isDraft: !!draft }
+    })
+    .sort((a, b) => a.first - b.first || a.last - b.last)
+
+export const isLaterFormat = (key: string): boolean =>
+  Number(/\/v(\d+)-[^/]*$/.exec(key)?.[1]) > FORMAT

@@ -50,20 +50,29 @@ export async function* bytesOf(target: ArchiveTarget, { parts }: Listed): Chunks
   const missing = parts.findIndex(({ number, isDraft }, i) => number !== i + 1 || isDraft)
   if (missing >= 0)
     throw new InvalidBackup(`${nameOf(target)} lacks the part before ${parts[missing]!.key}`)
-  for (const { key } of parts) {
-    const bytes = await target.get(key)
-    if (AGE_LINE.equals(bytes.subarray(0, AGE_LINE.length)))
-      throw new InvalidBackup(
-        `${nameOf(target)} is encrypted: give the secret key, with --secret-key-file or to encrypted()`,
-      )
-    yield unpacked(bytes, `${key} in ${nameOf(target)}`)
-  }
+  for (const { key } of parts) yield await unpacked(target, key, UNPACKED_BYTES)
 }
 
-function unpacked(bytes: Uint8Array, name: string): Uint8Array {
+const NO_KEY = new Error('no secret key')
+
+export const isDamage = (error: unknown): error is InvalidBackup =>
+  error instanceof InvalidBackup && error.cause !== NO_KEY
+
+/** Reads an object. Rejects with `InvalidBackup`, and with the errors of the target. */
+export async function unpacked(
+  target: ArchiveTarget,
+  key: string,
+  maxOutputLength: number,
+): Promise<Buffer> {
+  const bytes = await target.get(key)
+  if (AGE_LINE.equals(bytes.subarray(0, AGE_LINE.length)))
+    throw new InvalidBackup(
+      `${nameOf(target)} is encrypted: give the secret key, with --secret-key-file or to encrypted()`,
+      { cause: NO_KEY },
+    )
   try {
-    return gunzipSync(bytes, { maxOutputLength: UNPACKED_BYTES })
+    return gunzipSync(bytes, { maxOutputLength })
   } catch (error) {
-    throw new InvalidBackup(`${name} is damaged: ${messageOf(error)}`)
+    throw new InvalidBackup(`${key} in ${nameOf(target)} is damaged: ${messageOf(error)}`)
   }
 }

@@ -23,5 +23,11 @@ export async function main(args: readonly string[], file: string): Promise<numbe
   process.channel?.unref()
   const exitCode = await run(args, processIo, file)
   processIo.sync?.()
+  // The module of the application may have left a timer or a connection.
+  if (args.some((arg) => /^--machine(=|$)/.test(arg)) && ['restore', 'verify'].includes(args[0]!)) {
+    const flush = (stream: NodeJS.WriteStream) => new Promise((done) => stream.write('', done))
+    await Promise.all([process.stdout, process.stderr].map(flush))
+    process.exit(exitCode)
+  }
   return exitCode
 }

@@ -60,7 +60,7 @@ export interface ArchiveStatus {
   readonly target: string
   /** The option of that name. */
   readonly backupEvery: Millis
-  /** The last entry of the newest backup, and its time in ms since 1970. Both are missing while none is known. */
+  /** The last entry that a restore would reach, and its time in ms since 1970. Both are missing while none is known. */
   readonly index?: Index
   readonly time?: number
   /** The entries that a loss of all servers would cost now. */

@@ -82,7 +82,7 @@ export async function* encoded(pieces: SnapshotPieces): Bytes {
   }
 }
 
-async function* withLengths(pieces: Bytes): Bytes {
+export async function* withLengths(pieces: Bytes): Bytes {
   for await (const piece of pieces) {
     const length = new Uint8Array(LENGTH_BYTES)
     writeU32(length, 0, piece.length)

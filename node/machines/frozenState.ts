@@ -1,5 +1,6 @@
 import type { Spare } from '../../lib/codec/longPieces.ts'
 import type { Index } from '../../lib/protocol/types.ts'
+import type { SessionWithResults } from './common/sessions.ts'
 import type { SavedFacts } from './common/ways.ts'
 import type { SnapshotPieces } from './reducer/chunks.ts'
 import type { Form } from './reducer/forms.ts'
@@ -17,6 +18,7 @@ export type FrozenState = {
       /** Absent where memory is not measured. */
       readonly spare?: (() => Spare) | undefined
       readonly facts: SavedFacts
+      readonly sessions: readonly SessionWithResults[]
       readonly form: Form | undefined
     }
   | { readonly machine: 'durable'; readonly chunks: AsyncIterable<Uint8Array> }

@@ -44,21 +44,43 @@ async function restored(...args: string[]): Promise<string> {
 }
 
 describe('rxraft restore and verify', () => {
-  it('take the newest backup of an archive, or the one with an index', async () => {
+  it('take the newest state of an archive, or the one with an index', async () => {
     const root = newDirectory()
     const [first, second] = await archived(folder(root), 'open', 'paid')
     expect(await restored(root)).toBe('paid')
     expect(await restored(root, '--index', String(first))).toBe('open')
-    expect(await restored(root, '--index', '99')).toContain(`use --index ${second} (20`)
+    expect(await restored(root, '--index', '99')).toContain(`good point is --index ${second} (20`)
+    expect((await rxraft('verify', root, '--index', '99')).err).toContain(
+      `use --index ${second} (20`,
+    )
     const { out } = await rxraft('verify', root)
     expect(out).toMatch(/in order: 1 key .* of cluster "shop"/)
     expect(out).toContain(`\n  --index ${first} (20`)
   })
 
+  it('replay the log of the store without a module', async () => {
+    const [store, target] = [await leading(), { ...folder(newDirectory()), logEvery: 10 }]
+    const options = { cluster: 'shop', archive: { target } } as ServeOptions
+    const line$ = new ReplaySubject<unknown>(1)
+    duringTest(archiveStore(store.node, options), (line) => line$.next(line))
+    await firstValueFrom(line$)
+    const index = (await store.put('order', 'open')).json['index'] as number
+    await store.put('order', 'paid')
+    await expect.poll(async () => (await rxraft('log', target.name!)).out).toContain('value="paid"')
+    expect(await restored(target.name!)).toBe('paid')
+    expect(await restored(target.name!, '--index', String(index))).toBe('open')
+    expect((await rxraft('verify', target.name!)).out).toContain(
+      `The log replays up to --index ${index + 1} `,
+    )
+  })
+
   it('name the backup before a damaged one, and do not take it', async () => {
     const target = folder(newDirectory())
     const [first] = await archived(target, 'open', 'paid')
-    await target.put((await target.list('')).toSorted()[1]!, Uint8Array.of(1, 2, 3))
+    await target.put(
+      (await target.list('rxraft-archive/backups/')).toSorted()[1]!,
+      Uint8Array.of(1, 2, 3),
+    )
     const advice = new RegExp(`is damaged.* The backup before it has --index ${first} `)
     expect(await restored(target.name!)).toMatch(advice)
     expect(await rxraft('verify', target.name!)).toMatchObject({ code: 1 })
@@ -71,10 +93,11 @@ describe('rxraft restore and verify', () => {
     const other = folder(newDirectory())
     await archived(other, 'two')
     for (const key of await other.list(''))
-      await folder(root).put(key.replace(/backups\/\w+/, 'backups/0123'), await other.get(key))
+      await folder(root).put(key.replace(/(backups|log)\/\w+/, '$1/0123'), await other.get(key))
     const listed = await restored(root)
     expect(listed).toContain("option '--lineage' is missing")
-    for (const lineage of [first, '0123']) expect(listed).toContain(`${lineage} (up to index`)
+    for (const lineage of [first, '0123'])
+      expect(listed).toContain(`${lineage} (last backup at index`)
     expect(await rxraft('verify', root)).toMatchObject({ code: 2, err: listed })
     expect(await restored(root, '--lineage', first.slice(0, 8))).toBe('one')
     expect(await restored(root, '--lineage', '0123')).toBe('two')

@@ -5,9 +5,16 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { generateX25519Identity, identityToRecipient } from 'age-encryption'
-import { firstValueFrom } from 'rxjs'
+import { filter, firstValueFrom, lastValueFrom, toArray } from 'rxjs'
 import { raft } from 'rxraft'
-import { archive, backupsIn, s3, type ArchiveTarget } from 'rxraft/archive'
+import {
+  archive,
+  backupsIn,
+  encrypted,
+  replayArchive,
+  s3,
+  type ArchiveTarget,
+} from 'rxraft/archive'
 import { replica } from 'rxraft/replica'
 import { S3mini } from 's3mini'
 import { afterAll, beforeEach, expect, it, onTestFailed, vi } from 'vitest'
@@ -89,13 +96,15 @@ it.each(['plain', 'encrypted'])(
       by
         .flatMap((it) => it.lines().map((line) => line.split(' ')))
         .flatMap(([first, ...numbers]) => (first === word ? [numbers.map(Number)] : []))
+    async function write(by: Child): Promise<void> {
+      const count = printed('applied', [by]).length
+      by.process.stdin!.write(`${textOf(count < 60 ? 50_000 : 10)}\n`)
+      await eventually(() => printed('applied', [by]).length > count, 'a result')
+    }
     async function writeUntilStored(by: Child, among: Child[], backups: number): Promise<void> {
       const enough = printed('stored', among).length + backups
-      while (printed('stored', among).length < enough || printed('applied').length < 60) {
-        const count = printed('applied', [by]).length
-        by.process.stdin!.write(`${textOf(count < 60 ? 50_000 : 10)}\n`)
-        await eventually(() => printed('applied', [by]).length > count, 'a result')
-      }
+      while (printed('stored', among).length < enough || printed('applied').length < 60)
+        await write(by)
     }
 
     await writeUntilStored(servers[0]!, servers, 2)
@@ -103,15 +112,21 @@ it.each(['plain', 'encrypted'])(
     const [leader, ...others] = servers.toSorted((a, b) => latest(b) - latest(a))
     await leader!.end()
     await writeUntilStored(others[0]!, others, 2)
+    const shipped = printed('shipped').length
+    while (printed('shipped').length < shipped + 3) await write(others[0]!)
     await Promise.all(others.map((it) => it.end()))
     rmSync(disks, { recursive: true })
 
     const data = newDirectory()
+    const words: Record<string, string> = {
+      restored: data,
+      'machine.js': 'spec/release/archiveShop.ts',
+    }
     const block = blocksOf('docs/operate/backups.md').find(
       ({ language, code }) => language === 'sh' && code.includes('s3://'),
     )!
     for (const command of commandsOf(block)) {
-      const args = command.split(' ').map((word) => (word === 'restored' ? data : word))
+      const args = command.split(' ').map((word) => words[word] ?? word)
       const outcome = await rxraft(
         ...args.slice(1),
         ...(publicKey ? ['--secret-key-file', keyFile] : []),
@@ -119,11 +134,17 @@ it.each(['plain', 'encrypted'])(
       expect(outcome, outcome.err).toMatchObject({ code: 0 })
     }
     const node = await kept(replica({ machine: shop, directory: data, log: false }))
-    const begun = Math.max(...servers.map(latest))
-    const safe = printed('applied').filter(([, time]) => time! < begun)
-    expect(await node.read(null as never)).toBeGreaterThanOrEqual(
-      Math.max(...safe.map(([rows]) => rows!)),
-    )
+    const results = printed('applied') as [rows: number, time: number][]
+    const rowsBefore = (limit: number) =>
+      Math.max(...results.map(([rows, time]) => (time < limit ? rows : 0)))
+    const newest = Math.max(...printed('shipped').flat())
+    expect(newest).toBeGreaterThan(Math.max(...servers.map(latest)))
+    expect(await node.read(null as never)).toBeGreaterThanOrEqual(rowsBefore(newest))
+    const target = encrypted(s3('s3://backups/shop'), { secretKey })
+    const replayed = await lastValueFrom(replayArchive(target, { machine: shop }).pipe(toArray()))
+    expect(replayed.length).toBeGreaterThan(60)
+    const first = replayed[0]!.state.size
+    expect(replayed.map(({ state }) => state.size)).toEqual(replayed.map((_, i) => first + i))
     const keys = await s3('s3://backups/shop').list('')
     expect(keys.some((key) => key.includes('.000002.'))).toBe(true)
     expect(keys.filter((key) => key.endsWith('.age') !== (kind === 'encrypted'))).toEqual([])
@@ -166,7 +187,7 @@ it('the manual’s target for the AWS SDK stores what s3() reads, and deletes', 
   const [target, node] = [bucket('backups'), raft({ id: 'a', machine: shop, log: false })]
   connected(node as never)
   await node.apply('one')
-  await firstValueFrom(archive(node, target))
+  await firstValueFrom(archive(node, target).pipe(filter(({ kind }) => kind === 'backup')))
   for (const reader of [target, s3('s3://backups')])
     expect(await answerOf((await backupsIn(reader))[0]!, shop)).toBe(1)
   for (const key of await target.list('')) await target.delete(key)

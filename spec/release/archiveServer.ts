@@ -1,4 +1,4 @@
-// A replica that archives to `s3://backups/shop`. It adds a row for each line of its input, and prints each backup.
+// A replica that archives to `s3://backups/shop`. It adds a row for each line of its input, and prints what it stores.
 import { createInterface } from 'node:readline'
 import { archive, encrypted, s3 } from 'rxraft/archive'
 import { replica, type ReplicaOptions } from 'rxraft/replica'
@@ -12,10 +12,10 @@ const node = await replica({
   machine: shop,
   secret: 'a secret that only these specs use',
 })
-const target = s3('s3://backups/shop')
+const target = { ...s3('s3://backups/shop'), logEvery: 200 }
 archive(node, publicKey ? encrypted(target, { publicKey }) : target, {
-  backupEvery: 1_000,
-}).subscribe(({ time }) => console.log(`stored ${time}`))
+  backupEvery: 3_000,
+}).subscribe(({ kind, time }) => console.log(`${kind === 'log' ? 'shipped' : 'stored'} ${time}`))
 
 for await (const line of createInterface(process.stdin)) {
   const rows = await node.apply(line)

@@ -3,6 +3,7 @@ import { StorageError } from '../../../lib/protocol/errors.ts'
 import { membersIn } from '../../../lib/protocol/members.ts'
 import type { Index, Members } from '../../../lib/protocol/types.ts'
 import { poolFileSystem } from '../../disk/fileSystem.ts'
+import { FailuresFile } from './failures.ts'
 import { retryWhileChanging } from './inspection.ts'
 import { withKeptSegments } from './log/keptSegments.ts'
 import { readCopiedLog } from './log/readLog.ts'
@@ -11,6 +12,8 @@ import { readCopiedLog } from './log/readLog.ts'
 export interface StoredBatch extends Batch {
   /** The configuration, in a batch of the kind `members`. */
   readonly members?: Members | undefined
+  /** Its entries that have failed on this server. The server forgets those that a snapshot covers. */
+  readonly failed?: readonly Index[]
 }
 
 /**
@@ -26,8 +29,21 @@ export const readEntries = (directory: string, from: Index = 1): Promise<StoredB
       directory,
     )
     if (logId === undefined) throw new StorageError(`${directory} holds no log`)
+    // The entries are of use without that file.
+    const failed = await new FailuresFile(poolFileSystem, directory, logId).load(0).catch(() => [])
     return batches
       .filter((batch) => lastIndexOf(batch) >= from)
       .map((batch) => (batch.index < from ? slice(batch, from, lastIndexOf(batch)) : batch))
       .map((batch) => (batch.kind === 'members' ? { ...batch, members: membersIn(batch) } : batch))
+      .map(withFailuresOf(failed))
   })
+
+function withFailuresOf(failed: readonly Index[]): (batch: StoredBatch) => StoredBatch {
+  const all = new Set(failed)
+  return (batch) => {
+    if (all.size === 0 || batch.kind === 'skip') return batch
+    const indexes = Array.from({ length: batch.count }, (_, i) => batch.index + i)
+    const own = indexes.filter((index) => all.has(index))
+    return own.length === 0 ? batch : { ...batch, failed: own }
+  }
+}

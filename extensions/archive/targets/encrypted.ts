@@ -36,6 +36,7 @@ export function encrypted(target: ArchiveTarget, options: EncryptionOptions): Ar
   const ciphers = async () => (loaded ??= await ciphersFor(keys))
   return {
     name: nameOf(target),
+    logEvery: target.logEvery,
     put: async (key, bytes) =>
       target.put(key + ENCRYPTED, await (await ciphers()).encrypter.encrypt(bytes)),
     async get(key) {

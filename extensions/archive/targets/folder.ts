@@ -1,4 +1,4 @@
-import { readdir, readFile, rm } from 'node:fs/promises'
+import { readdir, readFile, rm, rmdir } from 'node:fs/promises'
 import { dirname, join, relative, resolve, sep } from 'node:path'
 import { ConfigError } from 'rxraft'
 import { codeOf, poolFileSystem } from '../../../adapters/disk/fileSystem.ts'
@@ -24,10 +24,11 @@ export function folder(path: string, options?: object): ArchiveTarget {
   const inTurn = <T>(work: () => Promise<T>): Promise<T> => (last = last.then(work, work))
   return {
     name: root,
+    logEvery: 1_000,
     put: (key, bytes) => inTurn(() => write(join(root, key), bytes)),
     get: (key) => inTurn(() => readFile(join(root, key))),
     list: (prefix) => inTurn(() => keysIn(root, prefix)),
-    delete: (key) => inTurn(() => rm(join(root, key), { force: true })),
+    delete: (key) => inTurn(() => remove(root, key)),
   }
 }
 
@@ -39,6 +40,12 @@ async function write(path: string, bytes: Uint8Array): Promise<void> {
     await rm(draftOf(path), { force: true }).catch(() => undefined)
     throw error
   }
+}
+
+/** The log has a directory for each hour, which must not outlast its files. */
+async function remove(root: string, key: string): Promise<void> {
+  await rm(join(root, key), { force: true })
+  if (key.includes('/')) await rmdir(dirname(join(root, key))).catch(() => undefined)
 }
 
 async function keysIn(root: string, prefix: string): Promise<string[]> {

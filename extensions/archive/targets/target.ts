@@ -7,6 +7,8 @@ import { ConfigError } from 'rxraft'
 export interface ArchiveTarget {
   /** What logs, errors and metrics call it. It must contain no secret. Default: 'the archive'. */
   readonly name?: string
+  /** Milliseconds from one upload of the log to the next. Default: 10,000. `folder` has 1,000. */
+  readonly logEvery?: number | undefined
   /** Resolves once the object is durable. Until then, `list` must not show it. */
   put(key: string, bytes: Uint8Array): Promise<unknown>
   /** Rejects if there is no such object. */
@@ -23,6 +25,9 @@ const FUNCTIONS = ['put', 'get', 'list', 'delete'] as const
 
 /** The error shows only the type, because a URL or an object of options can contain a secret. */
 export function checkTarget(call: string, target: ArchiveTarget): void {
+  const { logEvery = 1 } = Object(target) as Partial<ArchiveTarget>
+  if (!(Number.isFinite(logEvery) && logEvery >= 1))
+    throw new ConfigError('logEvery', logEvery, 'a time in ms, at least 1')
   if (FUNCTIONS.every((name) => typeof target?.[name] === 'function')) return
   throw new ConfigError(
     `the type of the target of ${call}`,

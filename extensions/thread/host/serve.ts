@@ -9,6 +9,7 @@ import { withinHeap } from '../../../lib/codec/heap.ts'
 import { setArchive, type ArchiveRecord } from '../../../lib/support/archives.ts'
 import type { Ruled } from '../../../lib/support/commandRules.ts'
 import type { ClientCounts, RefusalReason } from '../../../lib/types/toolTypes.ts'
+import { logTapOf } from '../../../node/backup/logTap.ts'
 import type { MetricsOptions } from '../../../node/metrics/metrics.ts'
 import { leaderChanges } from '../../../operators/leaderChanges.ts'
 import { clockReaches, hasChanged } from '../../../operators/proposeWhenDue.ts'
@@ -89,6 +90,7 @@ export function serve(replica: AnyReplica, callee: Callee, host: Host): void {
     hasChanged: (index: number) => hasChanged(replica, index),
     refusalsIn: boundary.timing.refusalsIn,
     countClients: (changes: ClientCounts) => addCounts(tools.clients, changes),
+    logTap: logTapOf(node),
     setArchive: (target: string, record?: ArchiveRecord) => setArchive(node, target, record),
     get coordination() {
       return host.serverOf(replica)

@@ -8,8 +8,15 @@ import {
   type Storage,
 } from 'rxraft'
 import { file } from 'rxraft/storage/file'
-import { readArchived, readsArchive, withArchivedOptions, type ArchivedFlags } from './archived.ts'
+import { readsArchive, withArchivedOptions } from './archived.ts'
 import { fillDirectory } from './restore.ts'
+import {
+  describePoint,
+  pointOptions,
+  restorePoint,
+  type PointFlags,
+  type Reached,
+} from './restorePoint.ts'
 import { shellWord } from '../../../extensions/admin/printable.ts'
 import { formatBackup, formatSize } from '../cluster/backupCommands.ts'
 import { print } from '../cliClient.ts'
@@ -17,7 +24,7 @@ import type { Io } from '../io.ts'
 import { parseWith } from '../optionParsers.ts'
 import { progressPrinter, readFrom } from '../streams.ts'
 
-interface Flags extends Partial<RestoredServers>, ArchivedFlags {
+interface Flags extends Partial<RestoredServers>, PointFlags {
   readonly data: string
   readonly cluster?: string
   readonly migrations?: number
@@ -27,6 +34,7 @@ interface Flags extends Partial<RestoredServers>, ArchivedFlags {
 interface Restored extends RestoredCluster {
   readonly cluster: string | undefined
   readonly backup?: BackupSummary
+  readonly point?: Reached
 }
 
 export function addRestoreCommand(program: Command, io: Io): void {
@@ -47,6 +55,7 @@ export function addRestoreCommand(program: Command, io: Io): void {
       'the file is a SQLite database or dump, and has n migrations already',
       parseWith(parseCount),
     )
+  for (const option of pointOptions()) restoreCommand.addOption(option)
   withArchivedOptions(restoreCommand)
     .option('--json', 'print JSON')
     .action(async (path: string, flags: Flags, command: Command) => {
@@ -56,19 +65,24 @@ export function addRestoreCommand(program: Command, io: Io): void {
         command.error(
           `error: option '--id' is missing: with --${needsId}, name this server, such as --id ${flags.members?.[0] ?? 'a'}`,
         )
-      const isArchive = readsArchive(path, flags, command)
+      const isArchive = readsArchive(path, command)
       const restore = (draft: string): Promise<Restored> => {
         if (flags.migrations !== undefined) return fromDatabase(path, draft, flags)
         const read = fromBackup(draft, flags, io)
-        return isArchive ? readArchived(path, flags, command, read) : readFrom(path, io, read)
+        return isArchive
+          ? restorePoint(path, { flags, command, read, scratch: draft })
+          : readFrom(path, io, read)
       }
       const restored = await fillDirectory(data, restore).catch((error: unknown) => {
         if (!(error instanceof ConfigError)) throw error
         return command.error(`error: option '--${error.option}' is invalid: ${error.message}`)
       })
       const what = restored.backup ? formatBackup(restored.backup) : path
+      const point = restored.point ? describePoint(restored.point, flags) : []
       print(io, flags, { data, ...restored }, () =>
-        [`Restored ${what}`, explainTerm(restored), ...nextSteps(restored, flags)].join('\n'),
+        [`Restored ${what}`, ...point, explainTerm(restored), ...nextSteps(restored, flags)].join(
+          '\n',
+        ),
       )
     })
 }
@@ -80,9 +94,11 @@ function parseCount(text: string): number {
 
 function fromBackup(draft: string, flags: Flags, io: Io) {
   let { cluster } = flags
-  const printProgress = progressPrinter(io, formatSize)
+  // A replay can come first, and prints no progress.
+  let printProgress: ((progress: BackupSummary) => void) | undefined
   const onProgress = (progress: BackupSummary): void => {
     cluster ??= progress.cluster
+    printProgress ??= progressPrinter(io, formatSize)
     printProgress(progress)
   }
   // The storage opens after the header has named the cluster.

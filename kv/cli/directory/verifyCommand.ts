@@ -1,34 +1,28 @@
 import { statSync } from 'node:fs'
 import type { Command } from 'commander'
-import { verifyBackup } from 'rxraft'
-import type { ArchivedBackup } from 'rxraft/archive'
 import { verify, type Problem, type Verification } from 'rxraft/storage/file'
-import { print } from '../cliClient.ts'
-import { formatBackup, formatSize, verifyBackupFile } from '../cluster/backupCommands.ts'
+import { verifyBackupFile } from '../cluster/backupCommands.ts'
 import { EXIT_FAILED, type Io } from '../io.ts'
-import { progressPrinter } from '../streams.ts'
-import {
-  formatArchived,
-  readArchived,
-  readsArchive,
-  withArchivedOptions,
-  type ArchivedFlags,
-} from './archived.ts'
+import { parseInteger, parseWith } from '../optionParsers.ts'
+import { readsArchive, withArchivedOptions } from './archived.ts'
+import { machineOption } from './replaying.ts'
 import { describeShortfall } from './shortfall.ts'
-
-interface Flags extends ArchivedFlags {
-  readonly json?: true
-}
+import { verifyArchive, type VerifyFlags } from './verifyArchive.ts'
 
 export function addVerifyCommand(program: Command, io: Io, exit: (status: number) => void): void {
   withArchivedOptions(program.command('verify <directory>'))
     .description(
       "look for damaged files in the directory of one server, in a backup or in an archive, by their checksums; changes nothing. For servers that differ, use 'compare'",
     )
+    .option(
+      '--index <n>',
+      'in an archive: the backup with this index; default: the newest',
+      parseWith(parseInteger),
+    )
+    .addOption(machineOption())
     .option('--json', 'print JSON')
-    .action(async (directory: string, flags: Flags, command: Command) => {
-      if (readsArchive(directory, flags, command))
-        return readArchived(directory, flags, command, verifyArchived(flags, io))
+    .action(async (directory: string, flags: VerifyFlags, command: Command) => {
+      if (readsArchive(directory, command)) return verifyArchive(directory, flags, command, io)
       if (directory === '-' || !statSync(directory).isDirectory())
         return verifyBackupFile(directory, flags, io)
       const verification = await verify(directory)
@@ -39,22 +33,6 @@ export function addVerifyCommand(program: Command, io: Io, exit: (status: number
       if (problems.length > 0 || inspection?.logId === undefined) exit(EXIT_FAILED)
     })
 }
-
-const verifyArchived =
-  (flags: Flags, io: Io) =>
-  async (backup: ArchivedBackup, name: string, all: readonly ArchivedBackup[]): Promise<void> => {
-    const summary = await verifyBackup(backup, {
-      name,
-      onProgress: progressPrinter(io, formatSize),
-    })
-    const others = all.filter((it) => it !== backup).map((it) => `  ${formatArchived(it)}`)
-    print(io, flags, { ...summary, backups: all }, () =>
-      [
-        `The backup is in order: ${formatBackup(summary)}`,
-        ...(others.length > 0 ? [`Not checked, in the lineage ${backup.lineage}:`, ...others] : []),
-      ].join('\n'),
-    )
-  }
 
 const SCOPE = "This does not check a machine's database, such as SQLite's"
 

@@ -8,6 +8,7 @@ import {
 } from '../../../lib/protocol/errors.ts'
 import type { AppliedBatch } from '../../../lib/protocol/events.ts'
 import { hasBatch, read, type Log } from '../../../lib/protocol/log.ts'
+import { allows } from '../../../lib/protocol/additions/levels/levels.ts'
 import { isStateless } from '../../../lib/protocol/additions/cluster/witnesses.ts'
 import { showCluster } from '../../../lib/protocol/entries/naming.ts'
 import type { Component, Manifest } from '../../../lib/protocol/comparison/state/manifest.ts'
@@ -22,6 +23,7 @@ import type {
   DurableMachine,
   DurableRow,
 } from '../../../lib/types/durableMachine.ts'
+import type { Veto } from '../common/failEntries.ts'
 import { MARKER, matchesMarker } from '../common/marker.ts'
 import { VersionCheck } from '../common/storedVersions.ts'
 import { checkVersion, reportFailedUpgrade } from '../common/versions.ts'
@@ -69,8 +71,9 @@ export class Database<C> {
     replay: Pick<ReplayCheck, 'check' | 'isStarting'>,
     private readonly host: DurableHost,
     checks: Checks,
+    veto?: Veto,
   ) {
-    this.#transactions = new Transactions(machine, settings, this.backlog, replay)
+    this.#transactions = new Transactions(machine, settings, this.backlog, replay, veto)
     this.#versionCheck = new VersionCheck(machine, settings.failEntries)
     const { maxAppendBytes, snapshotChunkBytes = Math.min(CHUNK_BYTES, maxAppendBytes) } = settings
     this.source = new SnapshotSource(machine, snapshotChunkBytes, checks)
@@ -96,10 +99,21 @@ export class Database<C> {
 
   /** The fingerprint, and the sum of the changes if the machine has one here. Only sums with the same beginning are equal. */
   *manifest(): Task<Manifest> {
+    return { components: [...this.#sums(), ...(yield* this.#fingerprint())], parts: [] }
+  }
+
+  /** Like `manifest`, but a sum that covers the commands saves the fingerprint, which may read every row. */
+  *digest(): Task<Manifest> {
+    const { seal } = this.journal.facts
+    const counts = this.machine.changesBeginAtSeal !== true || allows(seal, 'stamps')
+    const sums = counts ? this.#sums() : []
+    return { components: sums.length > 0 ? sums : yield* this.#fingerprint(), parts: [] }
+  }
+
+  #sums(): readonly Component[] {
     const { since, latest } = this.journal.facts.changes
     const [index, sum] = latest.at(-1) ?? []
-    const sums = index === this.index ? [[`changes:${since}`, String(sum)] as const] : []
-    return { components: [...sums, ...(yield* this.#fingerprint())], parts: [] }
+    return index === this.index ? [[`changes:${since}`, String(sum)]] : []
   }
 
   /** An error leaves the manifest without it: the start of a peer must not stop this server. */

@@ -12,7 +12,7 @@ import type { DurableHost, DurableMachine } from '../../../lib/types/durableMach
 import type { FrozenState } from '../frozenState.ts'
 import { snapshots } from '../../../operators/engine/effects/snapshots.ts'
 import { compact, type Facts } from '../common/facts.ts'
-import type { MachineDriver, View } from '../driver.ts'
+import type { Digest, MachineDriver, View } from '../driver.ts'
 import type { CommandResult } from '../common/sessions.ts'
 import type { Reporting } from '../../notices/notices.ts'
 import type { EngineSettings } from '../../../lib/options/settings.ts'
@@ -133,6 +133,16 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
 
   view(of: { readonly query?: Q }, observer: Pick<Observer<View>, 'next' | 'error'>): void {
     this.#context.enqueue(this.#queries.view(of, this.#database, observer))
+  }
+
+  digest(): Observable<Digest> {
+    return new Observable((subscriber) => this.#context.enqueue(this.#digest(subscriber)))
+  }
+
+  *#digest(observer: Observer<Digest>): Task {
+    if (this.#context.stopped !== undefined) return observer.error(this.#context.stopped)
+    observer.next({ index: this.#database.index, manifest: yield* this.#database.digest() })
+    observer.complete()
   }
 
   freeze(): Observable<FrozenState> {

@@ -63,9 +63,10 @@ export class Transactions<C> {
     private readonly settings: EngineSettings & Reporting & { readonly codec: Codec<C> },
     private readonly backlog: Backlog,
     private readonly replay: Pick<ReplayCheck, 'check' | 'isStarting'>,
+    veto = vetoOf(settings),
   ) {
     this.#commands = new DecodedCommands(settings.codec)
-    this.#veto = vetoOf(settings)
+    this.#veto = veto
   }
 
   /** Whether applied entries wait for `commit`. */

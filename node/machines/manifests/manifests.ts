@@ -19,12 +19,18 @@ const STEPS_OF_START = 1024
 /** A snapshot takes its manifest without a pause, because a machine may change its state in place. */
 const STEPS_OF_SNAPSHOT = 32
 
-/** For a server that starts. A part with `fingerprint` and `restore` has said what counts of its state. */
+/** An archive takes one every second. */
+const STEPS_OF_ARCHIVE = 8
+
+/** A part with `fingerprint` and `restore` has said what counts of its state. */
+const summed = (leaf: Leaf): Source | undefined =>
+  hasOwnFingerprint(leaf.machine) && leaf.machine.restore !== undefined
+    ? { ...leaf, isSummed: true }
+    : undefined
+
+/** For a server that starts. */
 export function manifestForStart(machine: Composed, state: unknown): Generator<void, Manifest> {
-  const leaves = leavesOf(machine, state).map((leaf) => {
-    const isSummed = hasOwnFingerprint(leaf.machine) && leaf.machine.restore !== undefined
-    return isSummed ? { ...leaf, isSummed } : withPieces(leaf)
-  })
+  const leaves = leavesOf(machine, state).map((leaf) => summed(leaf) ?? withPieces(leaf))
   const head = { components: tryComponents(machine, state), partNames: partNamesOf(machine) }
   return manifestOf(leaves, { steps: STEPS_OF_START }, head)
 }
@@ -45,6 +51,13 @@ export function manifestForSnapshot(machine: Composed, state: unknown): Manifest
   )
   const head = { components: tryComponents(machine, state) }
   return atOnce(manifestOf(leaves, { steps: STEPS_OF_SNAPSHOT }, head))
+}
+
+/** It has no pieces, because `snapshot` may copy the whole state. */
+export function manifestForArchive(machine: Composed, state: unknown): Manifest {
+  const leaves = leavesOf(machine, state).map((leaf) => summed(leaf) ?? leaf)
+  const head = { components: tryComponents(machine, state) }
+  return atOnce(manifestOf(leaves, { steps: STEPS_OF_ARCHIVE }, head))
 }
 
 interface Source extends Leaf {

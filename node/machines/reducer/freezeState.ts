@@ -27,6 +27,7 @@ export const freezeState = (
       machineVersion: facts.version,
       waitingAfter: facts.outbox.base,
       facts: saveFacts(facts),
+      sessions: facts.sessions.list(),
       form: form && { ...form, partVersions: facts.partVersions },
       spare,
       get pieces() {

@@ -47,11 +47,14 @@ describe('the leader', () => {
     expect(s.status('a').lastIndex).toBe(lastIndex)
   })
 
-  it('keeps the schedule of the leader before it', async () => {
+  it('takes a backup when its process first leads, and later keeps the schedule of the leader before it', async () => {
     const s = await archiving('abc', { backupEvery: 10_000 })
+    await s.done(s.node('a').promises.transfer('b'))
+    const first = await s.next()
+    expect(first.time - s.stored[0]!.time).toBeLessThan(1_000)
     await s.apply('a', 5)
-    s.crash('a')
-    expect((await s.next()).time - s.stored[0]!.time).toBeGreaterThanOrEqual(10_000)
+    await s.done(s.node('b').promises.transfer('a'))
+    expect((await s.next()).time - first.time).toBeGreaterThanOrEqual(10_000)
     expect(await answerOf((await backupsIn(s.shelf)).at(-1)!)).toBe(5)
   })
 
@@ -63,7 +66,7 @@ describe('the leader', () => {
 
   it('deletes what no kept time needs, and nothing of another lineage or of others', async () => {
     const s = await archiving('a', { keepFor: 4_000 })
-    const [key] = s.shelf.keys() as [string]
+    const [key] = s.shelf.backups() as [string]
     const { lineage } = s.stored[0]!
     const others = [`${key}.copy`, key.replace(lineage, `${lineage}0`), 'notes.txt']
     for (const other of others) s.shelf.objects.set(other, Uint8Array.of(1))
@@ -88,13 +91,13 @@ describe('the leader', () => {
     expect((await s.next()).lineage).toBe(`${lineage}-2`)
     await s.pass(6_000)
     expect(s.notices('a', 'archive-branched')).toHaveLength(1)
-    await expect(backupsIn(s.shelf)).rejects.toThrow(`${lineage}-2 (up to index`)
+    await expect(backupsIn(s.shelf)).rejects.toThrow(`${lineage}-2 (last backup at index`)
     expect(await answerOf((await backupsIn(s.shelf, { lineage })).at(-1)!)).toBe(5)
   })
 })
 
 describe('a target that', () => {
-  it('hangs delays no write, snapshot or shutdown', async () => {
+  it('hangs delays no write or snapshot, and a shutdown by 2 s', async () => {
     const s = await archiving('a', {}, large)
     await s.apply('a')
     s.shelf.requests.length = 0
@@ -103,14 +106,15 @@ describe('a target that', () => {
     const begun = Date.now()
     await s.apply('a')
     await s.done(s.node('a').promises.snapshot())
+    expect(Date.now() - begun).toBeLessThan(100)
     await s.stop('a')
-    expect(Date.now() - begun).toBeLessThan(1_000)
-    expect(s.notices('a', 'archive-failed')).toEqual([])
+    expect(Date.now() - begun).toBeLessThan(2_200)
+    expect(await s.logs('a', 'archive-failed')).toContain('lacks the last entries')
   })
 
   it('hangs is given up after a minute, and tried again', async () => {
     const s = await archiving('a')
-    s.shelf.before = () => ((s.shelf.before = () => undefined), NEVER)
+    s.shelf.before = (call) => call === 'list' && ((s.shelf.before = () => undefined), NEVER)
     await s.apply('a')
     await s.pass(64_000)
     expect(await s.logs('a', 'archive-failed')).toContain('no answer within 60 s')
@@ -120,45 +124,45 @@ describe('a target that', () => {
 
   it('is full keeps no parts of the attempts, and its last whole backup', async () => {
     const s = await archiving('a', { keepFor: 2_000 }, large)
-    const before = s.shelf.keys()
+    const before = s.shelf.backups()
     expect(before).toHaveLength(3)
-    s.shelf.before = (call) => call === 'put' && s.shelf.objects.size >= 5 && refuse('no space')
+    s.shelf.before = (call) => call === 'put' && s.shelf.backups().length >= 5 && refuse('no space')
     await s.apply('a')
     await s.until(() => s.shelf.requests.filter((it) => it === 'delete').length >= 4)
-    expect(s.shelf.keys()).toEqual(before)
+    expect(s.shelf.backups()).toEqual(before)
     expect(s.notices('a', 'archive-failed')).toHaveLength(1)
   })
 
   it('has the half of a backup from a dead leader offers the one before, and then loses that half', async () => {
     const s = await archiving('abc', {}, large)
     await s.apply('a')
-    s.shelf.before = (call) => call === 'put' && s.shelf.objects.size === 4 && s.crash('a')
-    await s.until(() => s.shelf.objects.size === 5)
+    s.shelf.before = (_, key) => key.includes('.000002.') && s.crash('a')
+    await s.until(() => s.shelf.backups().length === 5)
     s.shelf.before = () => undefined
     expect(await indexes(s)).toEqual([s.stored[0]!.index])
     await s.next()
-    await s.until(() => s.shelf.objects.size === 6)
+    await s.until(() => s.shelf.backups().length === 6)
     expect(await answerOf((await backupsIn(s.shelf)).at(-1)!, large.machine)).toBe(1)
   })
 })
 
 describe('a reader', () => {
   const change = (at: number, to: (bytes: Uint8Array) => Uint8Array) => (shelf: Shelf) =>
-    shelf.objects.set(shelf.keys()[at]!, to(shelf.objects.get(shelf.keys()[at]!)!))
+    shelf.objects.set(shelf.backups()[at]!, to(shelf.objects.get(shelf.backups()[at]!)!))
 
   it.each<[string, (shelf: Shelf) => unknown, RegExp]>([
-    ['a lost part', (it) => it.objects.delete(it.keys()[1]!), /lacks the part before .*000003/],
+    ['a lost part', (it) => it.objects.delete(it.backups()[1]!), /lacks the part before .*000003/],
     ['a changed byte', change(1, (it) => it.with(9_000, ~it[9_000]!)), /000002.* is damaged/],
     ['a short part', change(2, (it) => it.subarray(0, -1)), /000003.* is damaged/],
     ['an empty part', change(0, () => new Uint8Array()), /000001.* is damaged/],
     [
       'a part in the place of another',
-      (it) => change(1, () => [...it.objects.values()][0]!)(it),
+      (it) => change(1, () => it.objects.get(it.backups()[0]!)!)(it),
       /damaged/,
     ],
     [
       'a later format',
-      (it) => it.put(it.keys()[0]!.replace('v1-', 'v2-'), Uint8Array.of()),
+      (it) => it.put(it.backups()[0]!.replace('v1-', 'v2-'), Uint8Array.of()),
       /upgrade/,
     ],
     ['nothing', (it) => it.objects.clear(), /shelf has no backup/],
@@ -179,8 +183,10 @@ it('the metrics of the leader say what a loss of all servers would cost', async 
   expect(await statusAt(s, 'a')).toEqual([{ ...known, lag: 0, behind: 0 }])
   for (let i = 0; i < 3; i++) await s.apply('a')
   const { lag, behind } = (await statusAt(s, 'a'))![0]!
-  // The idle time before the last listing does not count.
-  expect([lag, Math.floor(behind / 1_000)]).toEqual([s.status('a').appliedIndex - index, 1])
+  // The idle time before does not count.
+  expect([lag, behind <= s.shelf.logEvery]).toEqual([s.status('a').appliedIndex - index, true])
+  const shipped = await s.flushed()
+  expect(await statusAt(s, 'a')).toMatchObject([{ index: shipped, lag: 0, behind: 0 }])
   expect(await statusAt(s, 'b')).toBeUndefined()
   s.shelf.before = () => refuse('down')
   await s.done(s.node('a').promises.transfer('b'))
@@ -211,6 +217,7 @@ it.each<[string, unknown[], string]>([
     [null, new Shelf(), { keepFor: 30 }],
     'at least `backupEvery` (3600000 ms)',
   ],
+  ['an interval as text', [null, { ...new Shelf(), logEvery: '1s' }], 'logEvery is'],
   ['a text', [null, new Shelf(), { backupEvery: '1h' }], 'a time in ms'],
 ])('archive refuses %s', (_, [node, ...rest], advice) => {
   const s = new Servers('a')

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { catalogOf, lineageOf } from '../../../extensions/archive/catalog.ts'
 import { keyOf } from '../../../extensions/archive/keys.ts'
-import { expired } from '../../../extensions/archive/retention.ts'
+import { expired } from '../../../extensions/archive/leader/retention.ts'
 
 /** `7` is a whole backup of that time and index, `7u` an unfinished one, `7b` a broken one, and `7@90` has another time. */
 function keysOf(text: string, lineage = 'ab'): string[] {
@@ -53,6 +53,7 @@ it('the draft of a last part does not finish a backup', () => {
 })
 
 it('a cluster continues the last lineage of its own identity', () => {
-  const all = catalogOf(['ab-10', 'ab', 'ab-9', 'abc-11'].flatMap((it) => keysOf('5', it)))
+  const keys = ['ab-10', 'ab', 'ab-9', 'abc-11'].flatMap((it) => keysOf('5', it))
+  const all = catalogOf(keys).map(({ lineage }) => lineage)
   expect(['ab', 'abc', 'cd'].map((it) => lineageOf(it, all))).toEqual(['ab-10', 'abc-11', 'cd'])
 })

@@ -1,6 +1,6 @@
 import { noop } from 'rxjs'
 import { raft, restoreCluster } from 'rxraft'
-import { archive, type ArchiveOptions, type ArchiveTarget, type StoredBackup } from 'rxraft/archive'
+import { archive, type ArchiveOptions, type ArchiveTarget, type Stored } from 'rxraft/archive'
 import { memory, memoryDisk } from 'rxraft/storage/memory'
 import { onTestFinished, vi } from 'vitest'
 import { Servers, sum, type Options } from '../../docs/remedies/servers.ts'
@@ -11,6 +11,7 @@ type Call = 'put' | 'get' | 'list' | 'delete'
 /** A target in memory, which answers without real time. */
 export class Shelf implements ArchiveTarget {
   readonly name = 'shelf'
+  logEvery = 500
   readonly objects = new Map<string, Uint8Array>()
   readonly requests: Call[] = []
   /** Runs before each request. It can throw, or return a promise that the request waits for. */
@@ -23,6 +24,9 @@ export class Shelf implements ArchiveTarget {
   delete = (key: string) => this.#ask('delete', key, () => this.objects.delete(key))
 
   keys = (prefix = ''): string[] => [...this.objects.keys()].filter((it) => it.startsWith(prefix))
+
+  backups = (): string[] => this.keys('rxraft-archive/backups/')
+  segments = (): string[] => this.keys('rxraft-archive/log/').filter((it) => it.endsWith('.gz'))
 
   async #ask<T>(call: Call, key: string, answer: () => T): Promise<T> {
     this.requests.push(call)
@@ -40,7 +44,11 @@ const EPOCH = Date.UTC(2027, 0, 1)
 /** Servers in virtual time, whose calendar follows that time, and that archive to one shelf. */
 export class Archiving extends Servers {
   readonly shelf = new Shelf()
-  readonly stored: StoredBackup[] = []
+  /** What the servers archive to from their next start on. */
+  target: ArchiveTarget = this.shelf
+  /** The backups. */
+  readonly stored: Stored[] = []
+  readonly shipped: Stored[] = []
   /** Milliseconds by which the calendar is wrong. */
   skew = 0
 
@@ -49,7 +57,7 @@ export class Archiving extends Servers {
     readonly settings: ArchiveOptions,
     options: Options = {},
   ) {
-    super(members, () => options)
+    super(members, () => ({ now: () => Date.now(), ...options }))
     const now = vi.spyOn(Date, 'now')
     now.mockImplementation(() => EPOCH + Math.floor(this.cluster.clock.now()) + this.skew)
     onTestFinished(() => now.mockRestore())
@@ -57,15 +65,28 @@ export class Archiving extends Servers {
 
   override start(ids: string, options?: Options): void {
     super.start(ids, options)
-    for (const id of ids) duringTest(archive(this.node(id), this.shelf, this.settings), this.#keep)
+    for (const id of ids) duringTest(archive(this.node(id), this.target, this.settings), this.#keep)
   }
 
-  readonly #keep = (backup: StoredBackup): void => void this.stored.push(backup)
+  readonly #keep = (it: Stored): void =>
+    void (it.kind === 'backup' ? this.stored : this.shipped).push(it)
 
   /** Waits for one more backup. */
-  next(): Promise<StoredBackup> {
+  next(): Promise<Stored> {
     const count = this.stored.length
     return this.until(() => this.stored[count])
+  }
+
+  /** Applies a command, and returns its index. */
+  async commit(id: string, command: unknown): Promise<number> {
+    return (await this.done(this.node(id).promises.propose(command))).index
+  }
+
+  /** Waits until the target has all that the leader has applied, and returns its index. */
+  async flushed(among?: string): Promise<number> {
+    const { appliedIndex } = this.status(await this.leader(among))
+    await this.until(() => this.shipped.some(({ index }) => index >= appliedIndex))
+    return appliedIndex
   }
 }
 
@@ -78,10 +99,16 @@ export async function archiving(members = 'abc', settings: ArchiveOptions = {}, 
 }
 
 /** Restores a backup, and returns the answer of its machine. */
-export async function answerOf(backup: AsyncIterable<Uint8Array>, machine: object = sum) {
+export async function answerOf(
+  backup: AsyncIterable<Uint8Array>,
+  machine: object = sum,
+  query: unknown = null,
+) {
   const disk = memoryDisk()
   await restoreCluster(memory(disk), { backup, id: 'r' })
   const node = raft({ id: 'r', machine: machine as typeof sum, storage: memory(disk), log: false })
   const running = node.connect()
-  return (node.read(null as never) as Promise<unknown>).finally(() => running.unsubscribe())
+  return (node.read(query as never) as Promise<unknown>).finally(() =>
+    running[Symbol.asyncDispose](),
+  )
 }

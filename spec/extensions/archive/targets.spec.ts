@@ -5,7 +5,15 @@ import { inspect } from 'node:util'
 import { generateX25519Identity, identityToRecipient } from 'age-encryption'
 import { filter, firstValueFrom } from 'rxjs'
 import { raft, verifyBackup } from 'rxraft'
-import { archive, backupsIn, encrypted, folder, s3, type ArchivableNode } from 'rxraft/archive'
+import {
+  archive,
+  backupsIn,
+  encrypted,
+  folder,
+  openArchive,
+  s3,
+  type ArchivableNode,
+} from 'rxraft/archive'
 import { sqlite } from 'rxraft/machine/sqlite'
 import { metrics, prometheusText } from 'rxraft/metrics'
 import { replica, replicaInMemory } from 'rxraft/replica'
@@ -16,6 +24,7 @@ import { duringTest } from '../../support/duringTest.ts'
 import { cli, connected, headers, served, urlOf } from '../admin/support.ts'
 import { kept, newDirectory } from '../replica/support.ts'
 import { handleOf } from '../thread/inProcess.ts'
+import { ALL, ledger, ledgerWith } from './ledger.ts'
 import { answerOf, refuse, Shelf } from './support.ts'
 
 const secretKey = await generateX25519Identity()
@@ -64,6 +73,18 @@ describe('a folder', () => {
       await folder(root).put(name, Buffer.from(text, 'base64'))
     const backups = await backupsIn(encrypted(folder(root), { secretKey: key }))
     expect(await Promise.all(backups.map((it) => answerOf(it)))).toEqual([5, 12])
+  })
+
+  it('replays its log in format 1', async () => {
+    const target = folder(newDirectory())
+    const stored = readFileSync(new URL('format1Log.json', import.meta.url), 'utf8')
+    const { objects } = JSON.parse(stored) as { objects: Record<string, string> }
+    for (const [name, text] of Object.entries(objects))
+      await target.put(name, Buffer.from(text, 'base64'))
+    const past = await openArchive(target, { machine: ledger })
+    expect([await past.read(ALL), past.unverified]).toEqual([[1, 2, 3], []])
+    const edited = openArchive(target, { machine: ledgerWith({ factor: 2 }) })
+    await expect(edited).rejects.toMatchObject({ reason: 'changed-code' })
   })
 
   it('keeps a database, which is then not behind', async () => {
@@ -188,7 +209,7 @@ describe('what a loss would cost', () => {
     await expect
       .poll(status)
       .toContain('Backups to tape fail. The log says why. No backup is known')
-    duringTest(archive(node, shelf))
+    duringTest(archive(node, { ...shelf, logEvery: 3_600_000 }))
     await expect.poll(status).toContain('The archive has every write.')
     await node.apply(1)
     await expect.poll(status).toContain('A loss of all servers would cost 1 entry of the last')

@@ -2,8 +2,9 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { filter, firstValueFrom, lastValueFrom, noop, take, toArray } from 'rxjs'
+import { filter, firstValueFrom, lastValueFrom, noop, share, take, toArray } from 'rxjs'
 import { CommandFailed, ConfigError, Stopped } from 'rxraft'
+import { archive, folder, openArchive } from 'rxraft/archive'
 import { coordinate } from 'rxraft/coordination'
 import { exposeReplica, startThread, type ThreadOptions } from 'rxraft/thread'
 import { describe, expect, it, onTestFinished } from 'vitest'
@@ -192,4 +193,19 @@ describe('a start that fails', () => {
   it('says where the signals belong', { tags: 'release' }, () =>
     expect(start({ handleSignals: true })).rejects.toThrow(/an option of startThread/),
   )
+})
+
+it('a handle ships its log to an archive, and the last entries when it leaves', async () => {
+  const { node } = await start()
+  const target = { ...folder(directory()), logEvery: 3_600_000 }
+  const stored$ = archive(node, target).pipe(share())
+  const all = lastValueFrom(stored$.pipe(toArray()))
+  await firstValueFrom(stored$.pipe(filter(({ kind }) => kind === 'backup')))
+  await node.apply(add(7))
+  await node.apply({ type: 'refuse' }).catch(noop)
+  const items = await node.read(ITEMS)
+  await node.leave()
+  const past = await openArchive(target, { machine })
+  expect([await past.read(ITEMS), past.unverified]).toEqual([items, []])
+  expect((await all).at(-1)).toMatchObject({ kind: 'log', index: past.index })
 })

@@ -1,8 +1,9 @@
 import { noop } from 'rxjs'
-import { backupsIn } from 'rxraft/archive'
+import { backupsIn, openArchive, type PointUnreachable } from 'rxraft/archive'
 import { expect } from 'vitest'
 import { answerOf, archiving, refuse } from '../../../extensions/archive/support.ts'
-import type { Remedy } from '../remedy.ts'
+import { gotError, outcomeOf, type Remedy } from '../remedy.ts'
+import { sum } from '../servers.ts'
 
 export const archives: Remedy[] = [
   {
@@ -15,6 +16,7 @@ export const archives: Remedy[] = [
       await s.logs('a', 'archive-failed')
       s.shelf.before = noop
       await s.logs('a', 'archive-resumed')
+      await s.until(() => s.stored.length > 1)
       expect(await answerOf((await backupsIn(s.shelf)).at(-1)!)).toBe(5)
     },
   },
@@ -26,9 +28,45 @@ export const archives: Remedy[] = [
       s.shelf.before = (call) => call === 'delete' && refuse('access denied')
       for (let i = 0; i < 4; i++) await s.apply('a').then(() => s.next())
       await s.logs('a', 'archive-not-pruned')
-      expect(s.shelf.objects.size).toBe(5)
+      expect(s.shelf.backups().length).toBe(5)
       s.shelf.before = noop
-      await s.until(() => s.shelf.objects.size === 1)
+      await s.until(() => s.shelf.backups().length === 1)
+    },
+  },
+  {
+    title: 'the last good point of an archive opens, and the code of that time opens the others',
+    advice: { 'error point-unreachable': ['last good point', 'the code of that time'] },
+    async follow() {
+      const s = await archiving('a', { backupEvery: 60_000 })
+      for (const by of [1, 2]) await s.apply('a', by).then(() => s.flushed())
+      const edited = { ...sum, apply: (total: number, by: number) => sum.apply(total, by * by) }
+      const outcome = await outcomeOf(() => openArchive(s.shelf, { machine: edited }))
+      const { index } = gotError<PointUnreachable>('point-unreachable', outcome).lastGood!
+      expect(
+        await (await openArchive(s.shelf, { machine: edited, index })).read(null as never),
+      ).toBe(1)
+      expect(await (await openArchive(s.shelf, { machine: sum })).read(null as never)).toBe(3)
+    },
+  },
+  {
+    title: 'a longer tail of the log carries an archive through an outage',
+    advice: { 'notice archive-gap': 'snapshotTailBytes' },
+    async follow() {
+      const s = await archiving('a', { backupEvery: 60_000 }, { snapshotTailBytes: 0 })
+      async function outage(): Promise<void> {
+        s.shelf.before = () => refuse('down')
+        await s.apply('a')
+        await s.done(s.node('a').promises.snapshot())
+        await s.pass(1_000)
+        s.shelf.before = noop
+        await s.pass(5_000)
+      }
+      await outage()
+      await s.logs('a', 'archive-gap')
+      s.start('a', { snapshotTailBytes: 2 ** 20 })
+      await s.next()
+      await outage()
+      expect(s.notices('a', 'archive-gap')).toEqual([])
     },
   },
 ]

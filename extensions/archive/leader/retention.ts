@@ -1,4 +1,4 @@
-import { isWhole, type Listed } from './catalog.ts'
+import { isWhole, type Listed } from '../catalog.ts'
 
 /**
  * Returns the backups of one lineage that can go. These stay:

@@ -1,21 +1,23 @@
-import { randomBytes } from 'node:crypto'
-import { readBackupHeader } from '../../node/backup/format.ts'
-import { BACKUPS, keyOf, partOf, type BackupName } from './keys.ts'
-import { partsOf } from './parts.ts'
-import type { ArchiveTarget } from './targets/target.ts'
+import type { Index } from 'rxraft'
+import { readBackupHeader } from '../../../node/backup/format.ts'
+import { BACKUPS, keyOf, partOf, randomName, type BackupName } from '../keys.ts'
+import { partsOf } from '../parts.ts'
+import type { ArchiveTarget } from '../targets/target.ts'
 
 /** Stores a backup, one part at a time. After a failure it deletes its parts, which would otherwise fill the target. */
 export async function upload(
   target: ArchiveTarget,
   backup: AsyncIterable<Uint8Array>,
   origin: Pick<BackupName, 'lineage' | 'time'>,
+  onBegun: (index: Index) => void,
 ): Promise<BackupName & { readonly bytes: number }> {
-  const random = randomBytes(4).toString('hex')
+  const random = randomName()
   const chunks = backup[Symbol.asyncIterator]()
   let [number, bytes] = [0, 0]
   try {
     const seen: Uint8Array[] = []
     const { index } = await readBackupHeader(rest(chunks, [], (chunk) => seen.push(chunk)))
+    onBegun(index)
     const name = { ...origin, index, random }
     for await (const [part, isLast] of partsOf(rest(chunks, seen))) {
       await target.put(keyOf(name, ++number, isLast), part)

@@ -1,0 +1,85 @@
+import type { Index } from 'rxraft'
+import { lastIndexOf } from '../../../lib/protocol/batch.ts'
+import type { Listed } from '../catalog.ts'
+import type { SegmentName } from '../keys.ts'
+import { nameOf } from '../targets/target.ts'
+import type { Point } from './options.ts'
+import { after, PointUnreachable, showPoint } from './pointUnreachable.ts'
+import { readLog } from './readLog.ts'
+import { pointOf, type Timeline } from './timeline.ts'
+import { changesState, isLate, timeOf } from './times.ts'
+
+/** Returns the last entry of a point, and by default that of the archive. Throws `PointUnreachable`. */
+export async function findPoint(timeline: Timeline, { index, time }: Point): Promise<Index> {
+  const { target, backups, end } = timeline
+  if (time !== undefined) return indexAt(timeline, time)
+  if (index === undefined) return end.index
+  if (index < backups[0]!.index) throw beforeAll(timeline, `entry ${index}`)
+  if (index <= end.index) return index
+  throw new PointUnreachable('missing', `${nameOf(target)} ends before entry ${index}`, end)
+}
+
+const beforeAll = ({ target, backups }: Timeline, what: string): PointUnreachable =>
+  new PointUnreachable(
+    'missing',
+    `${nameOf(target)} does not go back to ${what}: it begins at ${showPoint(backups[0]!)}`,
+  )
+
+/** The law: the state at a time has no command that was applied later. */
+async function indexAt(timeline: Timeline, time: number): Promise<Index> {
+  const objects = objectsOf(timeline)
+  const count = objects.findIndex((it) => it.time > time)
+  const shown = new Date(time).toISOString()
+  if (count < 0) return timeline.end.index
+  const next = pointOf(objects[count]!)
+  if (timeline.segments.some((it) => it.first > next.index && it.time <= time))
+    throw new PointUnreachable(
+      'ambiguous',
+      `a clock of the cluster has jumped back, so ${shown} came twice: give an index, which 'rxraft log' shows`,
+    )
+  if (count === 0) throw beforeAll(timeline, shown)
+  return scan(timeline, objects[count - 1]!, time)
+}
+
+const untimed = (index: Index, before: number): PointUnreachable =>
+  new PointUnreachable(
+    'ambiguous',
+    `entry ${index} was shipped after a restart, so it may be from any time before ${new Date(before).toISOString()}: give an index, which 'rxraft log' shows`,
+  )
+
+/** The segments, and the backups that have entries beyond them. */
+function objectsOf({ backups, segments }: Timeline): (Listed | SegmentName)[] {
+  const isCovered = ({ index }: Listed): boolean =>
+    segments.some(({ first, last }) => first <= index && index <= last)
+  const own = backups.filter((it, i) => i === 0 || !isCovered(it))
+  return [...own, ...segments].sort((a, b) => pointOf(a).index - pointOf(b).index)
+}
+
+/** It begins within the object before the time, whose last stamp may still count. */
+async function scan(timeline: Timeline, before: Listed | SegmentName, time: number) {
+  const isSegment = 'first' in before
+  const start = isSegment ? Math.max(timeline.backups[0]!.index, before.first - 1) : before.index
+  let found = isSegment ? undefined : pointOf(before)
+  let isPassed = false
+  try {
+    for await (const { batches, marks } of readLog(timeline, start)) {
+      for (const batch of batches) {
+        const last = lastIndexOf(batch)
+        for (let index = batch.kind === 'skip' ? last : batch.index; index <= last; index++) {
+          const at = timeOf(batch, index, marks)
+          if (at > time && changesState(batch)) {
+            isPassed = !isLate(batch, index, marks)
+            if (isPassed) return found?.index ?? start
+            throw untimed(index, at)
+          }
+          if (at > time) isPassed = true
+          else found = { index, time: at }
+        }
+      }
+    }
+  } catch (error) {
+    if (!(error instanceof PointUnreachable)) throw error
+    if (!isPassed) throw found ? after(error, found) : error
+  }
+  return found?.index ?? start
+}

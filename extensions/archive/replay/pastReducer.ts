@@ -1,0 +1,83 @@
+import { setImmediate } from 'node:timers/promises'
+import { NEVER } from 'rxjs'
+import { InvalidBackup } from 'rxraft'
+import { msgpack } from '../../../lib/codec.ts'
+import type { Batch } from '../../../lib/protocol/batch.ts'
+import { pathOf } from '../../../lib/protocol/comparison/state/manifest.ts'
+import type { AppliedBatch } from '../../../lib/protocol/events.ts'
+import type { SnapshotMeta } from '../../../lib/protocol/types.ts'
+import type { NestedCommit } from '../../../lib/types/machine.ts'
+import type { BaseFacts } from '../../../node/backup/base.ts'
+import { encoded, withLengths } from '../../../node/backup/firstSnapshot.ts'
+import type { BackupReader } from '../../../node/backup/format.ts'
+import { VersionCheck } from '../../../node/machines/common/storedVersions.ts'
+import { withParcelsApart } from '../../../node/machines/common/travel.ts'
+import type { Composed } from '../../../node/machines/manifests/leaves.ts'
+import { manifestForArchive } from '../../../node/machines/manifests/manifests.ts'
+import { createApplication } from '../../../node/machines/reducer/application.ts'
+import { freezeState } from '../../../node/machines/reducer/freezeState.ts'
+import type { OpenPast } from './past.ts'
+
+interface Calling {
+  readonly nested?: readonly NestedCommit[]
+}
+
+export const pastReducer: OpenPast = async (settings, { reader, header }, veto) => {
+  const { machine, codec, maxConsumerLagBytes } = settings
+  const options = { versionCheck: new VersionCheck(machine), recordsForms: true }
+  const application = createApplication(
+    machine,
+    codec,
+    Infinity,
+    undefined,
+    veto,
+    maxConsumerLagBytes,
+    options,
+  )
+  const mark = { index: header.index, term: header.term } as SnapshotMeta
+  let offset = 0
+  for await (const bytes of withLengths(piecesOf(reader, header.machine === 'store'))) {
+    application.restore({ mark, offset, bytes, isLast: false })
+    offset += bytes.length
+  }
+  application.restore({ mark, offset, bytes: new Uint8Array(), isLast: true })
+  for (const steps = application.finishRestore(); steps && steps.next().done !== true;)
+    await setImmediate()
+  const called = new Set<string>()
+  const apply = (batch: Batch): AppliedBatch => {
+    const applied = application.apply(batch)
+    for (const { nested = [] } of applied.results as readonly Calling[])
+      for (const { command } of nested) called.add((command as readonly [string])[0])
+    return applied
+  }
+  // The fingerprint of coordination leaves out the values of jobs, which the application's handlers compute.
+  const isSummed = (name: string) => (machine as Composed).parts?.[name]?.restore !== undefined
+  return {
+    get index() {
+      return application.view.index
+    },
+    identity: header.identity,
+    apply: (batches) => now(() => batches.map(apply)),
+    manifest: () => now(() => manifestForArchive(application.current, application.view.state)),
+    blindSpots: () => now(() => [...called].filter(isSummed).map((name) => pathOf(name))),
+    query: (query) => now(() => application.query(query)),
+    state: () => application.view.state,
+    facts: () => application.facts,
+    freeze: () => freezeState(application, NEVER),
+    close: () => now(() => application.dropState(new Error('the past is closed'))),
+  }
+}
+
+const now = <T>(work: () => T): Promise<T> => new Promise((resolve) => resolve(work()))
+
+/** The pieces of the snapshot that the cluster had at the backup, with its own index and sessions. */
+async function* piecesOf(reader: BackupReader, isStore: boolean): AsyncGenerator<Uint8Array> {
+  const { replay, outbox }: BaseFacts = reader.facts
+  if (replay === undefined) throw new InvalidBackup('the backup lacks the sessions for a replay')
+  const { outbox: own = outbox, ...others } = replay.facts
+  const first = { ...others, ...(own && { outbox: own }), form: reader.form }
+  yield* encoded([...withParcelsApart(first), ...replay.sessions])
+  if (!isStore) return yield* reader.bodies()
+  const codec = msgpack()
+  for await (const body of reader.bodies()) yield* encoded([codec.decode(body)])
+}

@@ -1,0 +1,99 @@
+// Times as people type them. `Date.parse` guesses where this refuses, and a restore must not guess.
+import { parseDuration } from './optionParsers.ts'
+import { localZone, showOffset, zoneNamed, type Zone } from './zones.ts'
+
+export interface TypedTime {
+  /** Milliseconds since 1970. */
+  readonly time: number
+  /** The zone in which it was read. */
+  readonly zone: Zone
+}
+
+const DAY = 86_400_000
+const MONTHS =
+  'january february march april may june july august september october november december'
+const EXAMPLES = '"yesterday 14:03", "2027-01-03 14:03 +01:00" or "10 minutes ago"'
+
+const CLOCK =
+  /(?:^|\s|(?<=\d)t)(\d\d?)(?::(\d\d)(?::(\d\d)(?:[.,](\d+))?)?|(?=\s?[ap]\.?m\b))(?:\s?([ap])\.?m\b\.?)?/
+const ZONE = /^\s*((?:utc|gmt)?[+-][\d:]+|z\b|utc|gmt|[a-z]+(?:\/[\w+-]+)+)/
+
+/** Throws for a text that is no time, or could mean two. A time without a zone is in the local one. */
+export function parseTime(typed: string, now = Date.now(), local = localZone()): TypedTime {
+  const text = typed.trim().toLowerCase().replace(/\s+/g, ' ')
+  const refuse = (why: string): never => {
+    throw new Error(`"${typed}" ${why}`)
+  }
+  if (text === 'now') return { time: now, zone: local }
+  if (text.endsWith(' ago')) return { time: now - parseDuration(text.slice(0, -4)), zone: local }
+  if (/^@?(\d{10}|\d{13})$/.test(text))
+    return { time: Number(text.replace('@', '').padEnd(13, '0')), zone: local }
+  const clock = CLOCK.exec(text) ?? refuse(`should have a time of day, as in ${EXAMPLES}`)
+  const after = text.slice(clock.index + clock[0].length)
+  const [named = '', name] = ZONE.exec(after) ?? []
+  const zone = name === undefined ? local : zoneOrRefusal(name, refuse)
+  const today = Math.floor((now + zone.offsetAt(now)) / DAY) * DAY
+  const day = dayIn(`${text.slice(0, clock.index)} ${after.slice(named.length)}`, today, refuse)
+  const wall = day + (timeOfDay(clock) ?? refuse('has no such time of day'))
+  const offsets = [...new Set([wall - DAY, wall + DAY].map((it) => zone.offsetAt(it)))].filter(
+    (offset) => zone.offsetAt(wall - offset) === offset,
+  )
+  if (offsets.length === 0) refuse(`does not exist in ${zone.name}, where the clocks went forward`)
+  if (offsets.length > 1)
+    refuse(`came twice in ${zone.name}: add ${offsets.map(showOffset).join(' or ')}`)
+  return { time: wall - offsets[0]!, zone }
+}
+
+type Refuse = (why: string) => never
+
+function zoneOrRefusal(name: string, refuse: Refuse): Zone {
+  try {
+    return zoneNamed(name)
+  } catch {
+    return refuse(
+      'has an unknown zone: expected UTC, an offset such as +01:00, or a name such as Europe/Berlin',
+    )
+  }
+}
+
+function timeOfDay([, hour, minute = '0', second = '0', fraction = '', half]: RegExpExecArray) {
+  const [h, m, s] = [Number(hour), Number(minute), Number(second)]
+  if (m > 59 || s > 59 || h > (half ? 12 : 23)) return undefined
+  const hours = half === undefined ? h : (h % 12) + (half === 'p' ? 12 : 0)
+  return 1_000 * (3_600 * hours + 60 * m + s) + Number(fraction.padEnd(3, '0').slice(0, 3))
+}
+
+/** Returns the midnight of a day, as if its zone were UTC. */
+function dayIn(given: string, today: number, refuse: Refuse): number {
+  const text = given.replace(/,|\b(at|on)\b|\(.*\)/g, ' ').trim()
+  if (text === '' || text === 'today') return today
+  if (text === 'yesterday') return today - DAY
+  const date = text.replace(/^(mon|tues?|wed(nes)?|thu(rs)?|fri|sat(ur)?|sun)(day)?\.? +/, '')
+  const [year, month, day] =
+    numbersIn(date, refuse) ??
+    wordsIn(date, new Date(today).getUTCFullYear()) ??
+    refuse(`should be a time such as ${EXAMPLES}. Give a zone as UTC, +01:00 or Europe/Berlin`)
+  const midnight = new Date(Date.UTC(year, month - 1, day))
+  const isReal = midnight.getUTCMonth() === month - 1 && midnight.getUTCDate() === day
+  return isReal ? midnight.getTime() : refuse('has no such day')
+}
+
+type Day = readonly [year: number, month: number, day: number]
+
+function numbersIn(text: string, refuse: Refuse): Day | undefined {
+  const [, first, mark, second, third] = /^(\d+)([-./]) ?(\d\d?)\2 ?(\d+)$/.exec(text) ?? []
+  const [a, b, c] = [Number(first), Number(second), Number(third)]
+  if (first?.length === 4) return [a, b, c]
+  if (third?.length !== 4) return undefined
+  if (mark === '.' || a > 12 || a === b) return [c, b, a]
+  return b > 12 ? [c, a, b] : refuse('could have the day or the month first: write YEAR-MONTH-DAY')
+}
+
+function wordsIn(text: string, thisYear: number): Day | undefined {
+  const match =
+    /^(?:(\d\d?)(?:st|nd|rd|th|\.)? +)?([a-z]{3,})\.?(?: +(\d\d?)(?:st|nd|rd|th)?)?(?: +(\d{4}))?$/
+  const [, before, name = '?', after, year = thisYear] = match.exec(text) ?? []
+  const month = MONTHS.split(' ').findIndex((it) => it.startsWith(name)) + 1
+  const hasOneDay = (before === undefined) !== (after === undefined)
+  return month > 0 && hasOneDay ? [Number(year), month, Number(before ?? after)] : undefined
+}
