@@ -1,3 +1,4 @@
+import { archive } from './archive.ts'
 import { backlog } from './backlog.ts'
 import { client } from './client.ts'
 import { container } from './container.ts'
@@ -29,6 +30,7 @@ export const suites: readonly Suite[] = [
   container,
   table,
   tableRestart,
+  archive,
   counts,
   engine,
   failover,
