@@ -134,12 +134,12 @@ it.each(['plain', 'encrypted'])(
       expect(outcome, outcome.err).toMatchObject({ code: 0 })
     }
     const node = await kept(replica({ machine: shop, directory: data, log: false }))
-    const results = printed('applied') as [rows: number, time: number][]
-    const rowsBefore = (limit: number) =>
-      Math.max(...results.map(([rows, time]) => (time < limit ? rows : 0)))
     const newest = Math.max(...printed('shipped').flat())
     expect(newest).toBeGreaterThan(Math.max(...servers.map(latest)))
-    expect(await node.read(null as never)).toBeGreaterThanOrEqual(rowsBefore(newest))
+    const safe = printed('applied').filter(([, index]) => index! <= newest)
+    expect(await node.read(null as never)).toBeGreaterThanOrEqual(
+      Math.max(...safe.map(([rows]) => rows!)),
+    )
     const target = encrypted(s3('s3://backups/shop'), { secretKey })
     const replayed = await lastValueFrom(replayArchive(target, { machine: shop }).pipe(toArray()))
     expect(replayed.length).toBeGreaterThan(60)

@@ -15,9 +15,10 @@ const node = await replica({
 const target = { ...s3('s3://backups/shop'), logEvery: 200 }
 archive(node, publicKey ? encrypted(target, { publicKey }) : target, {
   backupEvery: 3_000,
-}).subscribe(({ kind, time }) => console.log(`${kind === 'log' ? 'shipped' : 'stored'} ${time}`))
+}).subscribe(({ kind, index }) => console.log(`${kind === 'log' ? 'shipped' : 'stored'} ${index}`))
 
 for await (const line of createInterface(process.stdin)) {
-  const rows = await node.apply(line)
-  console.log(`applied ${rows} ${Date.now()}`)
+  let entry = 0
+  const rows = await node.apply(line, { onQueued: (index) => (entry = index) })
+  console.log(`applied ${rows} ${entry}`)
 }
