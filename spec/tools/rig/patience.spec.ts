@@ -108,3 +108,21 @@ describe('the event loop of a spec', () => {
     })
   })
 })
+
+/** Starts timers while time gets lost, and prints the order in which they end. */
+const MANY_TIMERS = `
+  const time = globalThis[Symbol.for('rxraft.spec.time')]
+  const ended = []
+  let lost = 0
+  time.lost = () => lost
+  ;(function start(i) {
+    setTimeout(() => ended.push(i) === 300 && console.log(ended.join()), 20)
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 0.3)
+    lost += 0.2
+    if (i < 299) setImmediate(start, i + 1)
+  })(0)`
+
+it('timers of one length end in the order of their starts', async () => {
+  const child = forTest(startNode(['-e', MANY_TIMERS]))
+  expect(await child.line(0)).toBe(Array.from({ length: 300 }, (_, i) => i).join())
+})

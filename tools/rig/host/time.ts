@@ -14,9 +14,31 @@ interface Time {
 }
 
 /** Node.js repeats a timer after `_repeat` ms, and refreshes it for `_idleTimeout` ms. */
-type Timer = NodeJS.Timeout & { _repeat: number | null; _idleTimeout: number }
+type Timer = NodeJS.Timeout & { _repeat: number | null; _idleTimeout: number; _destroyed: boolean }
 
 type Start = (work: (...values: unknown[]) => void, ms?: number, ...values: unknown[]) => Timer
+
+/** Node.js ends timers of one length in the order of their starts, and `delay` of RxJS relies on that. So those that wait on keep it. */
+class Turns {
+  readonly #waiting = new Map<number, Set<Timer>>()
+
+  join(timer: Timer, ms: number): void {
+    this.#waiting.set(ms, (this.#waiting.get(ms) ?? new Set<Timer>()).add(timer))
+  }
+
+  leave(timer: Timer, ms: number): void {
+    const timers = this.#waiting.get(ms)
+    if (timers?.delete(timer) && timers.size === 0) this.#waiting.delete(ms)
+  }
+
+  isNext(timer: Timer, ms: number): boolean {
+    for (const first of this.#waiting.get(ms) ?? []) {
+      if (!first._destroyed) return first === timer
+      this.leave(first, ms)
+    }
+    return true
+  }
+}
 
 /** A spec's process has two copies of this module: the preloaded one, and that of Vitest. */
 const KEY = Symbol.for('rxraft.spec.time')
@@ -82,6 +104,7 @@ function replaceSocketTimers(start: typeof setTimeout): void {
 
 /** Makes timers that wait on for as long as time was lost. They stay the objects of Node.js. */
 function patient<T extends object>(original: T, own: Time): T {
+  const turns = new Turns()
   const apply = (start: Start, _: unknown, [work, ms = 0, ...values]: Parameters<Start>): Timer => {
     if (typeof work !== 'function' || !(ms > 1)) return start(work, ms, ...values)
     let [lostBefore, begun] = [own.lost(), own.real()]
@@ -89,14 +112,16 @@ function patient<T extends object>(original: T, own: Time): T {
     const timer = start(() => {
       const lost = own.lost() - lostBefore
       const left = begun + ms + lost - own.real()
-      const isEarly = lost > 0 && left > 0
-      timer._repeat = isEarly ? Math.ceil(left) : period
-      if (isEarly) return
+      const isEarly = (lost > 0 && left > 0) || !turns.isNext(timer, ms)
+      timer._repeat = isEarly ? Math.max(1, Math.ceil(left)) : period
+      if (isEarly) return turns.join(timer, ms)
+      turns.leave(timer, ms)
       restart()
       work.apply(timer, values)
     }, ms)
     const { _repeat: period, _idleTimeout: delay, refresh } = timer
     timer.refresh = () => {
+      turns.leave(timer, ms)
       restart()
       if (timer._idleTimeout > 0) timer._idleTimeout = delay
       refresh.call(timer)
