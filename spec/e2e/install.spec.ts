@@ -180,7 +180,8 @@ describe('the packed package', () => {
       expect(code.match(/@@observable/g)).toHaveLength(1)
       // Angular's CLI warns of CommonJS, and a content security policy reports `new Function`.
       expect(code).not.toMatch(/\bexports\b|\bFunction\(/)
-      expect(gzipSync(code).length).toBeLessThan(66_500)
+      // The order of the chunks alone moves this by 200 bytes.
+      expect(gzipSync(code).length).toBeLessThan(67_000)
     },
   )
 
