@@ -1,9 +1,12 @@
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { first, firstValueFrom, lastValueFrom, tap, toArray } from 'rxjs'
-import { combine, defineMachine, verifyBackup } from 'rxraft'
+import { combine, defineMachine, restoreCluster, verifyBackup } from 'rxraft'
 import { openArchive, replayArchive, type PointUnreachable } from 'rxraft/archive'
 import { coordination, enqueue } from 'rxraft/coordination'
+import { memory, memoryDisk } from 'rxraft/storage/memory'
 import { describe, expect, expectTypeOf, it } from 'vitest'
+import { Servers } from '../../docs/remedies/servers.ts'
+import { duringTest } from '../../support/duringTest.ts'
 import { add, ALL, ledger, ledgerWith } from './ledger.ts'
 import { answerOf, archiving, refuse, Shelf, type Archiving } from './support.ts'
 
@@ -121,6 +124,36 @@ describe('openArchive', () => {
     const { shelf } = await archived([1, 13, 2])
     const past = await openArchive(shelf, { machine: ledgerWith({ refused: 0 }) })
     expect(await past.read(ALL)).toEqual([1, 2])
+  })
+
+  it('lets a consumer go on after the restore of any entry, with the commits that it had not finished', async () => {
+    const s = await archiving('a', HOURLY, { machine: ledger })
+    const consuming = s
+      .node('a')
+      .consume('mail', () => undefined, { after: 'now' })
+      .subscribe()
+    await s.pass(100)
+    const first = await s.commit('a', add(1))
+    await s.pass(2_000)
+    consuming.unsubscribe()
+    const marked = s.status('a').appliedIndex
+    await s.done(s.node('a').promises.session())
+    const second = await s.commit('a', add(2))
+    await s.flushed()
+    const later = Array.from({ length: second - marked + 1 }, (_, i) => marked + i)
+    for (const index of [first, ...later]) {
+      const [past, disk] = [await openArchive(s.shelf, { machine: ledger, index }), memoryDisk()]
+      await restoreCluster(memory(disk), { backup: past.backup(), id: 'a' })
+      const restored = new Servers('a', () => ({ machine: ledger, storage: memory(disk) }))
+      restored.start('a')
+      const handled: unknown[] = []
+      duringTest(restored.node('a').consume('mail', ({ command }) => void handled.push(command)))
+      await restored.apply('a', add(3))
+      await restored.pass(100)
+      expect(handled).toEqual(
+        [...(index === first ? [1] : index === second ? [2] : []), 3].map(add),
+      )
+    }
   })
 
   it('has the waiting commits of a consumer, and starts no consumer or job', async () => {
