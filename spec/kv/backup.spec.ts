@@ -239,7 +239,7 @@ describe('rxraft log', () => {
       '3  term 1  put  key="k"  value="\\u001b[2J\\u009b"  if="absent"  idempotencyKey="order-1"',
       '4  term 1  session',
       '5  term 1  delete  key="k"  if=2',
-      '6  term 1  command  command=[["own","1"]]',
+      '6  term 1  command  command=[["own","1"]]  failed=true',
       '',
     ])
     expect(jsonLines((await rxraft('log', data, '--from', '5', '--json')).out)[0]).toEqual({
