@@ -126,3 +126,20 @@ it('timers of one length end in the order of their starts', async () => {
   const child = forTest(startNode(['-e', MANY_TIMERS]))
   expect(await child.line(0)).toBe(Array.from({ length: 300 }, (_, i) => i).join())
 })
+
+/** Clears a timer while it waits on for lost time, and prints whether its work was collected. */
+const CLEARED_TIMER = `
+  const time = globalThis[Symbol.for('rxraft.spec.time')]
+  let lost = 0
+  time.lost = () => lost
+  const timers = []
+  const work = new WeakRef(() => {})
+  timers.push(setTimeout(work.deref(), 5))
+  lost = 60_000
+  const clear = () => (clearTimeout(timers.pop()), setImmediate(() => (gc(), console.log(!work.deref()))))
+  ;(function poll() { timers[0]._repeat ? clear() : setTimeout(poll, 1) })()`
+
+it('a timer that is cleared while it waits on keeps nothing alive', async () => {
+  const child = forTest(startNode(['--expose-gc', '-e', CLEARED_TIMER]))
+  expect(await child.line(0)).toBe('true')
+})

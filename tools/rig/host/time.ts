@@ -20,20 +20,22 @@ type Start = (work: (...values: unknown[]) => void, ms?: number, ...values: unkn
 
 /** Node.js ends timers of one length in the order of their starts, and `delay` of RxJS relies on that. So those that wait on keep it. */
 class Turns {
-  readonly #waiting = new Map<number, Set<Timer>>()
+  /** A timer that was cleared must not keep its work alive, because specs measure memory. */
+  readonly #waiting = new Map<number, Map<number, WeakRef<Timer>>>()
 
-  join(timer: Timer, ms: number): void {
-    this.#waiting.set(ms, (this.#waiting.get(ms) ?? new Set<Timer>()).add(timer))
+  join(timer: Timer, id: number, ms: number): void {
+    const timers = this.#waiting.get(ms) ?? new Map<number, WeakRef<Timer>>()
+    if (!timers.has(id)) this.#waiting.set(ms, timers.set(id, new WeakRef(timer)))
   }
 
-  leave(timer: Timer, ms: number): void {
+  leave(id: number, ms: number): void {
     const timers = this.#waiting.get(ms)
-    if (timers?.delete(timer) && timers.size === 0) this.#waiting.delete(ms)
+    if (timers?.delete(id) && timers.size === 0) this.#waiting.delete(ms)
   }
 
-  isNext(timer: Timer, ms: number): boolean {
-    for (const first of this.#waiting.get(ms) ?? []) {
-      if (!first._destroyed) return first === timer
+  isNext(id: number, ms: number): boolean {
+    for (const [first, timer] of this.#waiting.get(ms) ?? []) {
+      if (timer.deref()?._destroyed === false) return first === id
       this.leave(first, ms)
     }
     return true
@@ -105,23 +107,25 @@ function replaceSocketTimers(start: typeof setTimeout): void {
 /** Makes timers that wait on for as long as time was lost. They stay the objects of Node.js. */
 function patient<T extends object>(original: T, own: Time): T {
   const turns = new Turns()
+  let lastId = 0
   const apply = (start: Start, _: unknown, [work, ms = 0, ...values]: Parameters<Start>): Timer => {
     if (typeof work !== 'function' || !(ms > 1)) return start(work, ms, ...values)
+    const id = ++lastId
     let [lostBefore, begun] = [own.lost(), own.real()]
     const restart = () => ([lostBefore, begun] = [own.lost(), own.real()])
     const timer = start(() => {
       const lost = own.lost() - lostBefore
       const left = begun + ms + lost - own.real()
-      const isEarly = (lost > 0 && left > 0) || !turns.isNext(timer, ms)
+      const isEarly = (lost > 0 && left > 0) || !turns.isNext(id, ms)
       timer._repeat = isEarly ? Math.max(1, Math.ceil(left)) : period
-      if (isEarly) return turns.join(timer, ms)
-      turns.leave(timer, ms)
+      if (isEarly) return turns.join(timer, id, ms)
+      turns.leave(id, ms)
       restart()
       work.apply(timer, values)
     }, ms)
     const { _repeat: period, _idleTimeout: delay, refresh } = timer
     timer.refresh = () => {
-      turns.leave(timer, ms)
+      turns.leave(id, ms)
       restart()
       if (timer._idleTimeout > 0) timer._idleTimeout = delay
       refresh.call(timer)
