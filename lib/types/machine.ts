@@ -6,7 +6,7 @@ import type { Index, Term } from '../protocol/types.ts'
  * Entries from before a cluster had a clock have none.
  */
 export interface Clock extends Stamp {
-  /** Like `Math.random`, with a sequence of its own for each entry. Not for secrets. */
+  /** Like `Math.random`, with a sequence of its own for each entry. Not for secrets. Needs `clock: true`. */
   readonly random: () => number
 }
 
@@ -38,7 +38,7 @@ export interface Machine<S, C, R, Q = never, A = never> {
    */
   readonly initial: S
   /** Returns the next state and the result of the command. */
-  apply(state: S, command: C, context: ApplyContext): readonly [S, R]
+  apply(state: S, command: C, context: ApplyContext): readonly [state: S, result: R]
   /** Gives `apply` and `upgrade` a {@link Clock} in their context. Keeps servers of rxraft 0.2 out. Default: `false`. */
   readonly clock?: boolean
   /**

@@ -16,16 +16,21 @@ export type AnyResult =
   | void
 
 /** The context of a handler. With `clock: true` it has `now` and `random`. */
-export type ContextWith<HasClock> = [HasClock] extends [true] ? ApplyContext & Clock : ApplyContext
+export type ContextWith<HasClock> = [HasClock] extends [true]
+  ? ApplyContext & Clock
+  : ContextWithout<'clock: true'>
+
+/** The same as `ApplyContext`, under a name with which the compiler's errors say why `now` can be missing. */
+type ContextWithout<_Option> = { [K in keyof ApplyContext]: ApplyContext[K] }
 
 /** A command that is only a function. Its own `apply` hides that of all functions from the inference of the long form. */
-interface ShortForm<S, X, Returns, Command> {
+interface AsFunction<S, X, Returns, Command> {
   (state: S, command: Command, context: X): Returns
   readonly apply: unknown
 }
 
-/** A command with conditions. */
-interface LongForm<S, X, Returns, Schema> {
+/** A command with conditions. TypeScript 7 sorts a union by name, and explains an error well only if this form is last. */
+interface AsObject<S, X, Returns, Schema> {
   /** The version that brings this command. Until it is in force, all servers refuse the command. Default: 0. */
   readonly since?: number
   /** Checks the fields before the command enters the log. The log and `apply` get its output. Default: none. */
@@ -42,8 +47,8 @@ type OutputOf<Schema> = Schema extends StandardSchema<unknown, infer Output> ? O
 /** Gives each handler its parameters. TypeScript infers `Schemas` first, and so types a command by its schema. */
 export type CommandHandlers<S, X, Returns, Schemas, Earlier extends Call = never> = {
   readonly [K in keyof Schemas]:
-    | ShortForm<S, X, Returns, Extract<Earlier['logged'], { readonly type: K }>>
-    | LongForm<S, X, Returns, Schemas[K]>
+    | AsFunction<S, X, Returns, Extract<Earlier['logged'], { readonly type: K }>>
+    | AsObject<S, X, Returns, Schemas[K]>
 }
 
 /** The schemas that the commands `H` have. With them, `CommandHandlers` checks what TypeScript has inferred. */
@@ -58,7 +63,7 @@ export type ReducerHandlers<
   R,
   Schemas,
   Earlier extends Call = never,
-> = CommandHandlers<S, ContextWith<HasClock>, readonly [S, R], Schemas, Earlier>
+> = CommandHandlers<S, ContextWith<HasClock>, readonly [state: S, result: R], Schemas, Earlier>
 
 export type QueryHandlers<S, Returns> = Readonly<
   Record<string, (state: S, query: never) => Returns>

@@ -14,6 +14,7 @@ import { BUNDLERS } from './bundlers.ts'
 import { explain, useCompiler } from './compiler.ts'
 import { exportEverything } from './inferredTypes.ts'
 import { addDriver, emptyApplication, installPackage } from './installed.ts'
+import { MISTAKES, MISTAKES_BEGIN } from './mistakes.ts'
 import { node } from './npm.ts'
 import { operateShop } from './operateShop.ts'
 import { itSampled, LONG } from '../support/releaseTier.ts'
@@ -81,6 +82,12 @@ describe('the packed package', () => {
   )('the package has types for `moduleResolution: %s`', ([, module, moduleResolution]) => {
     const program = compile(join(app, 'types.ts'), TYPES, { module, moduleResolution })
     expect(ts.getPreEmitDiagnostics(program).map(explain)).toEqual([])
+  })
+
+  it("the compiler's error for a newcomer's mistake ends with its cause, and names the remedy", () => {
+    const code = [MISTAKES_BEGIN, ...MISTAKES.map(([mistake]) => mistake)].join('\n')
+    const errors = ts.getPreEmitDiagnostics(compile(join(app, 'mistakes.mts'), code)).map(explain)
+    expect(errors).toEqual(MISTAKES.map(([, remedy]) => expect.stringMatching(remedy) as string))
   })
 
   it('a project with `declaration: true` can export whatever the package returns', LONG, () => {

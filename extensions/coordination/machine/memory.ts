@@ -211,6 +211,9 @@ const machine = {
   ...({ growth } as object),
 } satisfies Machine<CoordinationState, Command, Result, Query, QueryResult> & Service
 
+/** The compiler prints this name, and so the remedy, for `machine: coordination`. */
+type PartsFor<_Call> = { coordination: typeof machine }
+
 /**
  * The state machine behind `coordinate`, as a part for `combine`.
  *
@@ -220,4 +223,4 @@ const machine = {
  * const inOneFile = combine({ app: sqlite(path, options), ...coordination })
  * ```
  */
-export const coordination = { coordination: machine }
+export const coordination: PartsFor<'combine(coordination)'> = { coordination: machine }

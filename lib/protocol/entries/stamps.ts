@@ -7,7 +7,7 @@ import { controlIn, textIn } from './control.ts'
  * following entries of its term.
  */
 export interface Stamp {
-  /** The leader's wall clock, in whole milliseconds since 1970. */
+  /** The leader's wall clock, in whole milliseconds since 1970. A machine gets it only with `clock: true`. */
   readonly now: number
   /** 32 random hex digits. Many entries have the same, so mix them with the index. */
   readonly seed: string
