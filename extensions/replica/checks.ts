@@ -1,5 +1,5 @@
 import { ConfigError } from 'rxraft'
-import { optionCheck, RAFT_OPTION_NAMES } from 'rxraft/internal'
+import { optionCheck, RAFT_OPTION_NAMES, SETUP_OPTION_NAMES } from 'rxraft/internal'
 
 export const MAX_VOTERS = 15
 
@@ -10,8 +10,16 @@ const DECIDED = 'id members initialMembers$ witnesses addresses priorities stora
 /** The options that go to `raft()` as they are. */
 export const PASSED_ON = RAFT_OPTION_NAMES.split(/\s+/).filter((name) => !DECIDED.includes(name))
 
+const { file, tcp, coordinate, startThread, admin, archive } = SETUP_OPTION_NAMES
+
 export const checkNames = optionCheck(
   {
+    'the option `file`': file,
+    'the option `tcp`': tcp,
+    coordinate,
+    startThread,
+    admin,
+    archive,
     replica: `directory discover sameHost voters bootstrap secret tls cluster listen advertise dnsServers name id
       file tcp wrapTransport beforeStart ${PASSED_ON.join(' ')}`,
     'node.ready': 'signal',
