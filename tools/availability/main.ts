@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import type { Millis } from '../../lib/protocol/types.ts'
 import { svg } from './plot.ts'
@@ -18,7 +18,10 @@ const { values } = parseArgs({
 const trials = Number(values.trials)
 const rows = thesis.map(([timeouts, figures]) => measured(timeouts, figures))
 if (!values.dry) {
-  writeFileSync('docs/internals/availability.md', markdown(rows, trials))
+  const path = 'docs/internals/availability.md'
+  const page = readFileSync(path, 'utf8')
+  // The suite `hosts` measures the rest of the page.
+  writeFileSync(path, markdown(rows, trials) + page.slice(page.indexOf('\n## Beside etcd')))
   writeFileSync('docs/internals/availability.svg', svg(rows))
 }
 

@@ -51,7 +51,7 @@ Slower disks or networks split more votes, most of all with a narrow range of ti
 function summary({ timeouts, preVote }: Row): string {
   const { median, p99 } = statisticsOf(preVote)
   return `After a crash of the leader, a cluster has a new one within ${count(median)} ms (median). In 99 % of all cases it takes at most ${count(p99)} ms. That
-holds for the default election timeouts of ${timeouts.join(' to ')} ms in a fast network.`
+holds for the default election timeouts of ${timeouts.join(' to ')} ms in a fast network, if the leader's connections close. A silent leader gets a [grace](../operate/leadership.md#timeouts) of 850 ms more.`
 }
 
 const triple = (who: string): string[] => [`${who} median`, 'p99', 'max']
