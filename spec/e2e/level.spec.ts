@@ -24,7 +24,9 @@ async function counter(platform: 'node' | 'browser', setUp: string, work: string
     import { level } from 'rxraft/storage/level'
     ${setUp}
     const machine = { initial: 0, apply: (sum, by) => [sum + by, sum + by] }
-    const node = raft({ id: 'a', machine, storage: level(database), snapshotEntries: 7, snapshotTailBytes: 0 })
+    const snapshots = { snapshotEntries: 7, snapshotTailBytes: 0 }
+    // A browser keeps the real time, in which a host can stand for longer than the default timeout.
+    const node = raft({ id: 'a', machine, storage: level(database), ...snapshots, proposeTimeout: Infinity })
     node.connect()
     ${work}`
   const stdin = { contents, resolveDir: '.' }
