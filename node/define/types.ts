@@ -21,6 +21,7 @@ export type ContextWith<HasClock> = [HasClock] extends [true]
   : ContextWithout<'clock: true'>
 
 /** The same as `ApplyContext`, under a name with which the compiler's errors say why `now` can be missing. */
+// eslint-disable-next-line @typescript-eslint/no-unused-vars -- only errors show it
 type ContextWithout<_Option> = { [K in keyof ApplyContext]: ApplyContext[K] }
 
 /** A command that is only a function. Its own `apply` hides that of all functions from the inference of the long form. */

@@ -212,6 +212,7 @@ const machine = {
 } satisfies Machine<CoordinationState, Command, Result, Query, QueryResult> & Service
 
 /** The compiler prints this name, and so the remedy, for `machine: coordination`. */
+// eslint-disable-next-line @typescript-eslint/no-unused-vars -- only errors show it
 type PartsFor<_Call> = { coordination: typeof machine }
 
 /**

@@ -8,7 +8,8 @@ import { SETUP_OPTION_NAMES } from '../../../lib/options/names.ts'
 
 const machine = { initial: 0, apply: (n: number) => [n, n] as const }
 
-const { raft: _raft, file, tcp, replica, ...otherCalls } = SETUP_OPTION_NAMES
+const { file, tcp, replica, coordinate, startThread, admin, archive } = SETUP_OPTION_NAMES
+const otherCalls = { coordinate, startThread, admin, archive }
 const placed = (homes: Record<string, string>) =>
   Object.entries(homes).flatMap(([home, names]) => names.split(/\s+/).map((it) => [it, home]))
 
