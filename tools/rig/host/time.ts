@@ -45,6 +45,9 @@ class Turns {
 /** A spec's process has two copies of this module: the preloaded one, and that of Vitest. */
 const KEY = Symbol.for('rxraft.spec.time')
 
+/** Deno reads `NODE_OPTIONS` too, but its timers and `hrtime` are built differently. */
+export const isNode = !('Deno' in globalThis || 'Bun' in globalThis)
+
 export const time = ((globalThis as { [KEY]?: Time })[KEY] ??= install())
 
 /** From now on, `performance.now()`, `Date.now()` and all timers leave out the time that `lost` adds up. */
@@ -57,6 +60,7 @@ export function discount(lost: Lost): void {
 
 function install(): Time {
   const own: Time = { real: performance.now.bind(performance), lost: () => 0, since: 0 }
+  if (!isNode) return own
   const date = Date.now
   let latest = { real: 0, shown: 0 }
   Date.now = () => {
