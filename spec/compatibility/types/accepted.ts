@@ -50,12 +50,22 @@ const SINCE_08: Accepted = {
   ],
 }
 
+/** The compiler compares generic functions only by the identity of these types, so `programs.ts` checks them instead. */
+const NAMES_FOR_ERRORS: Accepted = {
+  "a handler's context and tuple have names that only the compiler's errors show": [
+    'rxraft defineMachine breaks users',
+    'rxraft defineUpgrade breaks users',
+  ],
+}
+
 const SINCE_09: Accepted = {
+  ...NAMES_FOR_ERRORS,
   '`behavesLike` gains a value with each release that adds a behaviour': [
     'rxraft RaftOptions.behavesLike breaks users',
   ],
 }
 
-export const ACCEPTED = { '0.7': SINCE_08, '0.8': SINCE_09 } satisfies Partial<
-  Record<Release, Accepted>
->
+export const ACCEPTED = {
+  '0.7': { ...SINCE_08, ...NAMES_FOR_ERRORS },
+  '0.8': SINCE_09,
+} satisfies Partial<Record<Release, Accepted>>

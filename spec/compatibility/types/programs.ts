@@ -31,6 +31,39 @@ export const PROGRAMS: Readonly<Record<string, string>> = {
     const count$: Observable<number> = node.liveQuery({ type: 'count' }, (a, b) => a - b < 2)
     const made: NodeOf<typeof machine> = raft({ id: 'a', machine })
     const tested: NodeOf<typeof machine> = cluster(3, { machine }).node('a')`,
+  'handlers of each form, with and without a clock': `
+    import { defineUpgrade, type ApplyContext, type Clock } from 'rxraft'
+    type Same<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false
+    const stamp = (context: ApplyContext, _clock: Partial<Clock>) => context.now ?? 0
+    const apart = (n: number, _: { by: number }, { index }: ApplyContext): readonly [number, number] => [n, index]
+    const first = defineMachine({
+      initial: 0,
+      commands: {
+        apart,
+        short: (n, _, context) => [n, stamp(context, context)],
+        long: {
+          since: 1,
+          apply(n, { by }: { by: number }, context) {
+            const isSame: Same<typeof context, ApplyContext> = true
+            return [n + by + (context.random?.() ?? 0), context.now] as const
+          },
+        },
+      },
+      upgrade: (n, _version, context) => n + stamp(context, context),
+    })
+    const second = defineUpgrade(first, {
+      version: 2,
+      clock: true,
+      upgrade: (sum, { now }) => ({ sum, at: now }),
+      commands: {
+        apart: (state, { by }) => [state, by],
+        short: (state, _, { now }) => [{ ...state, at: now }, now],
+        long: ({ sum, at }, { by }, { random }) => [{ sum: sum + by, at }, random()],
+      },
+    })
+    const time = await raft({ id: 'a', machine: second }).apply({ type: 'long', by: 1 })
+    const isSame: Same<typeof time, number | undefined> = true
+    const pair: readonly [number, unknown] = first.apply(0, { type: 'short' }, { index: 1, term: 1 })`,
   'calls of a part': `
     const both = combine({ shop: machine, ...coordination })
     const whole = await replica({ machine: both, directory: 'data' })
