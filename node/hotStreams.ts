@@ -65,7 +65,7 @@ export function status(
       const levels = levelsAt(state)
       const known = latest?.state === state && latest.levels === levels ? latest.status : undefined
       if (known?.sessions === sessions && known.machineVersion === version) return known
-      const status = Object.assign(statusOf(state, sessions, version, detailsOf(state)), levels)
+      const status = withLevels(statusOf(state, sessions, version, detailsOf(state)), levels)
       latest = { state, levels, status }
       return latest.status
     }),
@@ -77,6 +77,14 @@ export function status(
 type Levels = Pick<Status, 'level' | 'seal'>
 
 const NO_LEVELS: Levels = {}
+
+/** `Object.assign` would take longer than all other fields together. */
+function withLevels(status: Status, { level, seal }: Levels): Status {
+  const fields: { -readonly [K in keyof Levels]: Levels[K] } = status
+  if (level !== undefined) fields.level = level
+  if (seal !== undefined) fields.seal = seal
+  return status
+}
 
 type Details = Required<Pick<Status, 'versions' | 'snapshots' | 'fingerprint'>>
 
@@ -166,7 +174,7 @@ export const commits = <C, R>(): OperatorFunction<Step, Applied<C, R>> =>
 function marked<C, R>(applied: Applied<C, R>, lastReplayed: Index): Applied<C, R> {
   const { index, term, command } = applied
   const isReplay = index <= lastReplayed
-  if ('nested' in applied) return { ...applied, isReplay }
+  if ('nested' in applied) return Object.assign({}, applied, { isReplay })
   return applied.ok
     ? { index, term, command, ok: true, result: applied.result, isReplay }
     : { index, term, command, ok: false, error: applied.error, isReplay }

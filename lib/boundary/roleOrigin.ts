@@ -14,25 +14,29 @@ export interface RoleOrigin {
   readonly refusalsIn?: ((term: Term, known: number) => Observable<number>) | undefined
 }
 
-const ORIGIN = /* @__PURE__ */ Symbol.for('rxraft.origin')
-
 interface Role {
   readonly role: string
   readonly term: Term
-  readonly [ORIGIN]?: RoleOrigin
 }
+
+const ORIGINS = /* @__PURE__ */ Symbol.for('rxraft.origins')
+
+type Origins = WeakMap<Role, RoleOrigin>
+
+/** All copies of the package share it. A property would cost a leader a new shape in V8 for each status. */
+const origins = (): Origins => ((globalThis as { [ORIGINS]?: Origins })[ORIGINS] ??= new WeakMap())
 
 /** An operator such as `map` makes another object of this one. */
 let emitting: Role | undefined
 
-/** Each subscriber must have its own copy of a role. No comparison of objects sees the mark. */
+/** Each subscriber must have its own copy of a role. */
 export const withOrigin = <T>(role$: Observable<T>, origin: RoleOrigin): Observable<T> =>
   new Observable((subscriber) => {
     const next = (value: T): void => {
       const role = value as Role
       if (role.role !== 'leader') return subscriber.next(value)
       const outer = emitting
-      emitting = Object.defineProperty(role, ORIGIN, { value: origin })
+      origins().set((emitting = role), origin)
       try {
         subscriber.next(value)
       } finally {
@@ -45,4 +49,4 @@ export const withOrigin = <T>(role$: Observable<T>, origin: RoleOrigin): Observa
 
 /** Call it when the role arrives. A role that a test has drawn has no origin. */
 export const originOf = (role: Role): RoleOrigin | undefined =>
-  role[ORIGIN] ?? (emitting?.term === role.term ? emitting[ORIGIN] : undefined)
+  origins().get(role) ?? (emitting?.term === role.term ? origins().get(emitting) : undefined)

@@ -32,7 +32,8 @@ export function collectNested<X extends Position, T>(
     return result
   }
   try {
-    return [apply({ ...context, callService }), nested]
+    // A spread would give each context a shape of its own in V8.
+    return [apply(Object.assign({}, context, { callService })), nested]
   } finally {
     isOpen = false
   }

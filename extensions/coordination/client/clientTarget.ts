@@ -77,7 +77,7 @@ export function clientTarget(client: CoordinationClient, given: Given): Target {
     delay: delay ?? (() => 0),
     monotonicNow: () => scheduler.now(),
     propose(command, timeout, login) {
-      const options = { ...within(timeout), ...(login && hasLogins && { [LOGIN]: login }) }
+      const options = login && hasLogins ? { [LOGIN]: login, ...within(timeout) } : within(timeout)
       return ifCoordinating(client, options, () =>
         boundary.inner(client, 'propose')([PART, command], options),
       ).pipe(

@@ -40,7 +40,8 @@ export class RetentionWatch {
     // A worker of version 0.2 sets no retention.
     if (command.type !== 'work' || command.retention === undefined) return
     const { name, keep, retention, session } = command
-    const bounds = { ...retention, keep }
+    // A spread would give each of these a shape of its own in V8.
+    const bounds = Object.assign({}, retention, { keep })
     const { present, before } = this.#queues.get(name) ?? {}
     if (present !== undefined && isSame(present.bounds, bounds)) {
       if (present.sessions.size >= MAX_REMEMBERED) present.sessions.clear()
