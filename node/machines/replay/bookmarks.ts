@@ -25,7 +25,6 @@ import { UNHASHED } from '../../../lib/protocol/comparison/state/comparison.ts'
 import {
   isReplayUnchecked,
   isUnchecked,
-  type Bookmark,
   type HashAt,
 } from '../../../lib/protocol/comparison/state/replay.ts'
 import type { Step } from '../../../lib/protocol/turn.ts'
@@ -37,6 +36,7 @@ import type { Bookmarked, Storage } from '../../../lib/types/adapterTypes.ts'
 import type { Effect } from '../../../operators/engine/engine.ts'
 import type { Steps } from '../../../operators/engine/concerns.ts'
 import type { MachineDriver } from '../driver.ts'
+import { bookmarkEncoder } from './bookmarkEncoder.ts'
 
 /** A storage without a place for the bookmark gets it in a save, at most this often. */
 const SAVE_MS = 1_000
@@ -48,6 +48,7 @@ const HASH_MS = 1_000
 export class Bookmarks {
   readonly #waiting$ = new Subject<void>()
   readonly #last$ = new Subject<void>()
+  readonly #encode = bookmarkEncoder()
   #place: ReturnType<NonNullable<Bookmarked['openBookmark']>>
   #steps: Steps | undefined
   /** The last warning that has had its notice. */
@@ -128,7 +129,7 @@ export class Bookmarks {
     const { failed, base } = comparison.outcomes
     const { replay } = this.driver
     const hash = missedHashOf(state) ?? this.#hash
-    const bookmark: Bookmark = {
+    const text = this.#encode({
       index,
       term,
       cluster: cluster.identity.id,
@@ -137,9 +138,9 @@ export class Bookmarks {
       lastFailed: failed.findLast((it) => it <= index && !replay?.isUnsaved(it)) ?? base,
       // A database of version 0.2 does not say which of its entries have failed.
       unsaved: replay?.unsaved() ?? [[0, Math.min(index, this.driver.facts().failed.base)]],
-      ...(hash?.manifest === undefined ? { hash } : { stopped: hash }),
-    }
-    const text = JSON.stringify(bookmark)
+      hash: hash?.manifest === undefined ? hash : undefined,
+      stopped: hash?.manifest === undefined ? undefined : hash,
+    })
     this.#index = index
     this.#unsaved = this.#place?.write(text) === true ? undefined : text
     if (this.#unsaved !== undefined) this.#waiting$.next()

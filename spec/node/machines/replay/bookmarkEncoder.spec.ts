@@ -1,0 +1,34 @@
+import { expect, it } from 'vitest'
+import { bookmarkEncoder } from '../../../../node/machines/replay/bookmarkEncoder.ts'
+
+type Whole = Parameters<ReturnType<typeof bookmarkEncoder>>[0]
+
+const HASH = { index: 3, term: 1, value: 'abc' }
+const FIRST: Whole = {
+  index: 5,
+  term: 1,
+  cluster: undefined,
+  server: 'a',
+  accepted: undefined,
+  lastFailed: 0,
+  unsaved: [],
+  hash: undefined,
+  stopped: undefined,
+}
+const OTHER: Whole = {
+  index: 60,
+  term: 2,
+  cluster: 'c',
+  server: 'say "b"',
+  accepted: 4,
+  lastFailed: 2,
+  unsaved: [[1, 2]],
+  hash: HASH,
+  stopped: HASH,
+}
+
+it.each(Object.entries(OTHER))('writes the JSON of a bookmark whose %s changes', (key, value) => {
+  const changed = { ...FIRST, [key]: value }
+  const all = [FIRST, changed, { ...changed, index: 61 }, FIRST]
+  expect(all.map(bookmarkEncoder())).toEqual(all.map((it) => JSON.stringify(it)))
+})
