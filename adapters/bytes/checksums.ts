@@ -1,4 +1,5 @@
 import { crc32 } from 'node:zlib'
+import { shortCrc32 } from '../../lib/support/crc32.ts'
 import { combineChecksums } from './combineChecksums.ts'
 
 /** Below this size, computing the CRC again is faster than caching it. */
@@ -11,7 +12,7 @@ const known = new WeakMap<Uint8Array, number>()
  * arrived on, the file that they go to and the sockets that they leave by.
  */
 export function checksumOf(bytes: Uint8Array): number {
-  if (bytes.length < MIN_CACHED_BYTES) return crc32(bytes)
+  if (bytes.length < MIN_CACHED_BYTES) return shortCrc32(bytes)
   const crc = known.get(bytes) ?? crc32(bytes)
   known.set(bytes, crc)
   return crc
@@ -21,7 +22,7 @@ export function checksumOf(bytes: Uint8Array): number {
 export function checksumAfter(before: number, bytes: Uint8Array): number {
   // zlib answers 0 for an empty array without memory, whatever came before.
   if (bytes.length === 0) return before
-  if (bytes.length < MIN_CACHED_BYTES) return crc32(bytes, before)
+  if (bytes.length < MIN_CACHED_BYTES) return shortCrc32(bytes, before)
   const crc = checksumOf(bytes)
   return before === 0 ? crc : combineChecksums(before, crc, bytes.length)
 }

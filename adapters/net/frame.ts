@@ -1,6 +1,6 @@
 import { Arena } from '../../lib/protocol/support/arena.ts'
 import { combineChecksums } from '../bytes/combineChecksums.ts'
-import { crc32, crc32Js } from '../../lib/support/crc32.ts'
+import { shortCrc32 } from '../../lib/support/crc32.ts'
 import { readU32, writeU32 } from '../../lib/protocol/support/integers.ts'
 
 /**
@@ -60,12 +60,6 @@ const typeOfCode: ReadonlyMap<number, FrameType> = new Map(
 
 const NOTHING = new Uint8Array(0)
 
-/** Up to this length, a call into zlib takes longer than the CRC in JavaScript. */
-const SHORT_BYTES = 64
-
-const crcOfHead = (bytes: Uint8Array, before?: number): number =>
-  bytes.length <= SHORT_BYTES ? crc32Js(bytes, before) : crc32(bytes, before)
-
 /** Writes the header at `start`, for a head that lies behind it and ends at `end`. */
 export function writeHeader(
   into: Uint8Array,
@@ -81,7 +75,7 @@ export function writeHeader(
   writeU32(into, start + 6, headLength + bodyLength)
   writeU32(into, start + 10, headLength)
   writeU32(into, start + 14, bodyCrc)
-  writeU32(into, start, crcOfHead(into.subarray(start + 4, end)))
+  writeU32(into, start, shortCrc32(into.subarray(start + 4, end)))
 }
 
 /** A frame without a body. */
@@ -200,13 +194,13 @@ export class FrameReader {
     if (this.#head === undefined) {
       const head = this.#readHead(headLength)
       if (head === undefined) return undefined
-      if (crcOfHead(head, ownCrc) !== crc) return malformed('the checksum of the head is wrong')
+      if (shortCrc32(head, ownCrc) !== crc) return malformed('the checksum of the head is wrong')
       // The head is a view on this chunk, and the body may take more chunks to arrive.
       this.#head = this.#at + bodyLength > this.#chunk.length ? new Uint8Array(head) : head
     }
     const body = bodyLength === 0 ? NOTHING : this.#readBody(type, bodyLength)
     if (body === undefined) return undefined
-    if (bodyLength > 0 && crc32(body) !== bodyCrc) {
+    if (bodyLength > 0 && shortCrc32(body) !== bodyCrc) {
       return malformed('the checksum of the body is wrong')
     }
     const head = this.#head
@@ -233,7 +227,7 @@ export class FrameReader {
     if (type === 'part' && !this.#fitsPartial(bodyLength)) {
       return malformed(`a part of ${bodyLength} bytes, more than is missing`)
     }
-    const ownCrc = crc32Js(this.#checkedBytes)
+    const ownCrc = shortCrc32(this.#checkedBytes)
     return {
       type,
       headLength,

@@ -17,3 +17,10 @@ export function crc32Js(bytes: Uint8Array, before = 0): number {
  */
 export const crc32: (bytes: Uint8Array, before?: number) => number =
   globalThis.process?.getBuiltinModule?.('node:zlib')?.crc32 ?? crc32Js
+
+/** Up to this length, a call into zlib between two system calls takes longer than the CRC in JavaScript. */
+const SHORT_BYTES = 256
+
+/** The same, for bytes that are often short. */
+export const shortCrc32 = (bytes: Uint8Array, before?: number): number =>
+  bytes.length <= SHORT_BYTES ? crc32Js(bytes, before) : crc32(bytes, before)

@@ -1,5 +1,5 @@
 import { Arena } from '../../../lib/protocol/support/arena.ts'
-import { crc32 } from '../../../lib/support/crc32.ts'
+import { shortCrc32 } from '../../../lib/support/crc32.ts'
 import { writeU32, writeU64 } from '../../../lib/protocol/support/integers.ts'
 import { HEADER_BYTES, writeHeader } from '../../net/frame.ts'
 
@@ -71,7 +71,7 @@ export class FrameWriter {
     const frame = this.#slab.take()
     const end = HEADER_BYTES + this.headBytes
     head.forEach((number, i) => writeU64(frame, HEADER_BYTES + 8 * i, number))
-    writeHeader(frame, 0, end, 'message', frame.length - end, crc32(frame.subarray(end)))
+    writeHeader(frame, 0, end, 'message', frame.length - end, shortCrc32(frame.subarray(end)))
     this.#slab = new Arena(2 * FRAME_BYTES, FIRST_BYTES)
     return frame
   }

@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { checksumAfter, checksumOf, cacheChecksum } from '../../../adapters/bytes/checksums.ts'
 import { combineChecksums } from '../../../adapters/bytes/combineChecksums.ts'
-import { crc32 as chosen, crc32Js } from '../../../lib/support/crc32.ts'
+import { crc32 as chosen, crc32Js, shortCrc32 } from '../../../lib/support/crc32.ts'
 
 describe('checksums', () => {
   it('the checksums of two pieces combine to that of both together', () => {
@@ -64,3 +64,12 @@ it('the JavaScript checksum equals that of zlib, in one go or continued', () => 
     }),
   )
 })
+
+it.each([0, 1, 255, 256, 257, 5_000])(
+  'the checksum for short bytes is that of zlib at %i',
+  (length) => {
+    const bytes = Buffer.alloc(length, 'rxraft')
+    expect(shortCrc32(bytes)).toBe(crc32(bytes))
+    expect(shortCrc32(bytes, crc32('before'))).toBe(crc32(`before${bytes.toString()}`))
+  },
+)

@@ -2,6 +2,7 @@ import { crc32 } from 'node:zlib'
 import { isPacked, type Batch } from '../../../../lib/protocol/batch.ts'
 import type { Save } from '../../../../lib/protocol/storage.ts'
 import type { Ballot, Position } from '../../../../lib/protocol/types.ts'
+import { shortCrc32 } from '../../../../lib/support/crc32.ts'
 import { checksumOf, MIN_CACHED_BYTES } from '../../../bytes/checksums.ts'
 import { combineChecksums } from '../../../bytes/combineChecksums.ts'
 import { CODE_OF_KIND, KIND_OF_CODE } from '../../../bytes/entryKinds.ts'
@@ -110,7 +111,7 @@ function encodeRecordHeader(
   view.setUint32(36, countZeroSectors(target, 0, length, position.offset), true)
   view.setUint32(40, 0, true)
   view.setUint32(44, body, true)
-  view.setUint32(8, crc32(target.subarray(12, RECORD_HEADER)), true)
+  view.setUint32(8, shortCrc32(target.subarray(12, RECORD_HEADER)), true)
 }
 
 /** Checksum of a record whose batches begin at `at`. Reuses the cached checksums of large batches. */
@@ -127,7 +128,7 @@ function checksumRecord(record: Uint8Array, at: number, saves: readonly Save[]):
       from = at
     }
   }
-  return crc32(record.subarray(from), crc)
+  return shortCrc32(record.subarray(from), crc)
 }
 
 function encodeBallot(target: Uint8Array, view: DataView, at: number, ballot: Ballot): number {
