@@ -14,8 +14,9 @@ export function reachedByQuorum(
 }
 
 function reachedByMajority(voters: readonly NodeId[], valueOf: (id: NodeId) => number): number {
-  // Runs several times a turn. For a few voters, this is faster than sorting.
-  const values = voters.map(valueOf)
+  // Runs several times a turn. For a few voters, this is faster than sorting, and `map` would convert its array for times.
+  const values: number[] = []
+  for (const id of voters) values.push(valueOf(id))
   let reached = -Infinity
   for (const value of values) if (value > reached && isOfMajority(value, values)) reached = value
   return reached

@@ -5,28 +5,40 @@ import { isRoutine } from '../../lib/protocol/additions/shortcuts/routine.ts'
 import type { State } from '../../lib/protocol/state.ts'
 import type { Step } from '../../lib/protocol/turn.ts'
 
-export type Concern = keyof ReturnType<typeof concernsOf>
+export type Concern =
+  'all' | 'notable' | 'disk' | 'network' | 'leading' | 'notes' | 'snapshots' | 'results'
 
-/** What a routine step has work for. A notable step belongs to every concern. */
-function concernsOf(before: State, { state, save, disk, send, capture, events }: Step) {
-  const { snapshots, comparison, appliedIndex } = state
-  const hasSnapshotWork = snapshots !== before.snapshots || snapshots.writing !== undefined
-  return {
-    all: true,
-    notable: false,
-    disk: save !== undefined || disk.length > 0,
-    network: send.length > 0,
-    leading: state.role.type === 'leader',
-    notes: events.some(hasNote),
-    snapshots: hasSnapshotWork || capture !== undefined || disk.length > 0,
-    /** How far results are reported, and whether that may be written down. */
-    results:
-      appliedIndex !== before.appliedIndex ||
-      comparison !== before.comparison ||
-      state.disk !== before.disk ||
-      hasSnapshotWork,
+/** Does a routine step have work for this concern? A notable step belongs to every concern. */
+function hasWorkFor(concern: Concern, before: State, step: Step): boolean {
+  const { state } = step
+  switch (concern) {
+    case 'notable':
+      return false
+    case 'all':
+      return true
+    case 'disk':
+      return step.save !== undefined || step.disk.length > 0
+    case 'network':
+      return step.send.length > 0
+    case 'leading':
+      return state.role.type === 'leader'
+    case 'notes':
+      return step.events.some(hasNote)
+    case 'snapshots':
+      return hasSnapshotWork(before, state) || step.capture !== undefined || step.disk.length > 0
+    // How far results are reported, and whether that may be written down.
+    case 'results':
+      return (
+        state.appliedIndex !== before.appliedIndex ||
+        state.comparison !== before.comparison ||
+        state.disk !== before.disk ||
+        hasSnapshotWork(before, state)
+      )
   }
 }
+
+const hasSnapshotWork = (before: State, { snapshots }: State): boolean =>
+  snapshots !== before.snapshots || snapshots.writing !== undefined
 
 const hasNote = (event: Event): boolean =>
   event.type === 'received' && isNote(event.envelope.message)
@@ -59,8 +71,8 @@ export class Steps {
   next(step: Step): void {
     const before = this.latest.state
     this.latest = step
-    const concerns = isRoutine(before, step) ? concernsOf(before, step) : undefined
+    const isNotable = !isRoutine(before, step)
     for (const { concern, subscriber } of this.#listeners)
-      if (concerns === undefined || concerns[concern]) subscriber.next(step)
+      if (isNotable || hasWorkFor(concern, before, step)) subscriber.next(step)
   }
 }

@@ -25,6 +25,7 @@ export const isStamp = (batch: Pick<Batch, 'kind' | 'bytes'>): boolean =>
   controlIn(batch) === 'stamp'
 
 export function stampIn(batch: Batch): Stamp | undefined {
+  if (!isStamp(batch)) return undefined
   const [, now, seed] = PATTERN.exec(textIn(batch, 'stamp')) ?? []
   return seed === undefined ? undefined : { now: Number(now), seed }
 }

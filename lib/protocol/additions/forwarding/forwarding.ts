@@ -32,18 +32,24 @@ export function forwardProposal(turn: Turn, proposal: ProposeEvent): Turn {
   const sequence = forwarding.next
   const batch = { ticket, sequence, isRequest: kind === 'request', count, bytes }
   const waiting = [...forwarding.waiting, batch]
-  const noted = update(begun, { forwarding: { ...forwarding, next: sequence + 1, waiting } })
-  return sendTo(noted, leader, batch)
+  return sendTo(setWaiting(begun, waiting, sequence + 1), leader, batch)
 }
 
 /** The leader replies to the oldest unanswered batch. A reply to any other one is old, and ignored. */
 export function handleForwardReply(turn: Turn, reply: Forwarded | ForwardRejected): Turn {
   const { forwarding, term } = turn.state
-  const [oldest, ...waiting] = forwarding.waiting
+  const oldest = forwarding.waiting[0]
   const isOurs = forwarding.term === term && reply.channel === forwarding.channel
   if (!isOurs || oldest?.sequence !== reply.sequence) return turn
-  const answered = update(turn, { forwarding: { ...forwarding, waiting } })
+  const answered = setWaiting(turn, forwarding.waiting.slice(1), forwarding.next)
   return answer(answered, answerOf(reply, oldest.ticket))
+}
+
+/** Copies field by field, because this runs twice for each batch. */
+function setWaiting(turn: Turn, waiting: readonly ForwardedBatch[], next: number): Turn {
+  const { term, channel, oldestAtHeartbeat, quietSince } = turn.state.forwarding
+  const forwarding = { term, channel, next, waiting, oldestAtHeartbeat, quietSince }
+  return update(turn, { forwarding })
 }
 
 /** The leader sent a heartbeat. A batch that was unanswered at the last heartbeat, too, may be lost. */
