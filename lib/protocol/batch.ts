@@ -112,13 +112,20 @@ export function isPacked(bytes: Uint8Array, count: number, kind: EntryKind = 'co
 
 /** The entries of a batch from `from` to `to`, as a view on its bytes. */
 export function slice(batch: Batch, from: Index, to: Index): Batch {
+  const part = slicePlain(batch, from, to)
+  return part === batch ? batch : { ...batch, ...part }
+}
+
+/** The same without further fields of the batch. A spread would make V8 compile all code anew that reads batches. */
+export function slicePlain(batch: Batch, from: Index, to: Index): Batch {
   const first = Math.max(from, batch.index)
   const last = Math.min(to, lastIndexOf(batch))
   const count = last - first + 1
   if (count === batch.count) return batch
-  if (batch.kind === 'skip') return { ...batch, index: first, count }
+  const { term, kind } = batch
+  if (kind === 'skip') return { index: first, term, kind, count, bytes: batch.bytes }
   const bytes = batch.bytes.subarray(offsetOf(batch, first), offsetOf(batch, last + 1))
-  return { ...batch, index: first, count, bytes }
+  return { index: first, term, kind, count, bytes }
 }
 
 function offsetOf(batch: Batch, index: Index): number {

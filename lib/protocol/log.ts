@@ -1,4 +1,4 @@
-import { lastIndexOf, slice, type Batch } from './batch.ts'
+import { lastIndexOf, slicePlain, type Batch } from './batch.ts'
 import { batchIn, bytesBeforeRow, rowOf, toBlocks, type Block } from './support/blocks.ts'
 import { InvariantError } from './errors.ts'
 import { lastWhere } from './support/lastWhere.ts'
@@ -91,7 +91,7 @@ export function truncate(log: Log, lastIndex: Index): Log {
   const batch = batchAt(log, position)
   if (batch === undefined) return emptyLog(log.base)
   if (lastIndexOf(batch) === lastIndex) return firstBatches(log, position + 1)
-  return append(firstBatches(log, position), [slice(batch, batch.index, lastIndex)])
+  return append(firstBatches(log, position), [slicePlain(batch, batch.index, lastIndex)])
 }
 
 function firstBatches(log: Log, length: number): Log {
@@ -149,7 +149,7 @@ export function read(log: Log, from: Index, to: Index, maxBytes = Infinity): Bat
   const end = Math.min(to, log.lastIndex)
   let size = 0
   for (let i = positionOf(log, from), next = from; next <= end; i++) {
-    const batch = slice(batchAt(log, i)!, next, end)
+    const batch = slicePlain(batchAt(log, i)!, next, end)
     size += batch.bytes.length
     if (batches.length > 0 && size > maxBytes) break
     batches.push(batch)
@@ -163,7 +163,7 @@ export function* scan(log: Log, from: Index = 0, to: Index = Infinity): Generato
   const end = Math.min(to, log.lastIndex)
   let next = Math.max(from, log.base.index + 1)
   for (let i = positionOf(log, next); next <= end; i++) {
-    const batch = slice(batchAt(log, i)!, next, end)
+    const batch = slicePlain(batchAt(log, i)!, next, end)
     next = lastIndexOf(batch) + 1
     yield batch
   }

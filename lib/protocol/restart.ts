@@ -1,4 +1,4 @@
-import { lastIndexOf, slice, type Batch } from './batch.ts'
+import { lastIndexOf, slicePlain, type Batch } from './batch.ts'
 import { InvariantError, StorageError } from './errors.ts'
 import type { LoadedEvent } from './events.ts'
 import { loadIdentity } from './additions/cluster/identity.ts'
@@ -73,7 +73,7 @@ function loadLog(batches: readonly Batch[], snapshot: SnapshotMeta | undefined):
   if (first.index === 1) return appendIfMatching(emptyLog(), batches, snapshot)
   // The term of the entry before the first one is unknown, so the first entry becomes the base.
   const tail =
-    first.count === 1 ? rest : [slice(first, first.index + 1, lastIndexOf(first)), ...rest]
+    first.count === 1 ? rest : [slicePlain(first, first.index + 1, lastIndexOf(first)), ...rest]
   return appendIfMatching(emptyLog(first), tail, snapshot)
 }
 

@@ -1,4 +1,4 @@
-import { lastIndexOf, mapPayloads, slice, type Batch } from '../../../lib/protocol/batch.ts'
+import { lastIndexOf, mapPayloads, slicePlain, type Batch } from '../../../lib/protocol/batch.ts'
 import { type Fingerprint, type AppliedBatch } from '../../../lib/protocol/events.ts'
 import type { Stamp } from '../../../lib/protocol/entries/stamps.ts'
 import type { SnapshotChunk } from '../../../lib/protocol/turn.ts'
@@ -261,7 +261,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     const fingerprints: Fingerprint[] = []
     for (let from = batch.index; from <= last;) {
       const to = Math.min(last, this.#nextFingerprintAt)
-      parts.push(this.#applyAll(slice(batch, from, to)))
+      parts.push(this.#applyAll(slicePlain(batch, from, to)))
       if (to === this.#nextFingerprintAt) fingerprints.push(...this.#fingerprint(to))
       from = to + 1
     }
