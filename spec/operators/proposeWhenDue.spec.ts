@@ -36,6 +36,26 @@ describe('proposeWhenDue in a marble test', () => {
       servers.connect(timer(80))
     })
   })
+
+  const batches = defineMachine({
+    initial: 5,
+    commands: { sweep: (left) => [left - 1, 'x'] },
+  })
+  const SLOWING = '27ms x 11ms x 21ms x 41ms x 81ms x 14ms |'
+
+  it.each([
+    [{}, SLOWING],
+    [{ behavesLike: '0.8' }, SLOWING],
+    [{ behavesLike: '0.9' }, '27ms x 11ms x 11ms x 11ms x 11ms x 124ms |'],
+  ] as const)('has the columns of its release for batches, with %j', (options, diagram) => {
+    marbles(() => {
+      const servers = productionCluster(3, { machine: batches, ...options })
+      const node = servers.node('a')
+      const due$ = node.select((left) => (left > 0 ? 25 : undefined))
+      expectStream(due$.pipe(proposeWhenDue(node, { type: 'sweep' }))).toBe(diagram)
+      servers.connect(timer(200))
+    })
+  })
 })
 
 describe('proposeWhenDue', () => {

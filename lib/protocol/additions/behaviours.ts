@@ -97,6 +97,8 @@ const BEHAVIOURS = {
 
   /** A leader transfers its leadership whenever it cannot answer for long, as in a slow replay. */
   unreadyLeadersTransfer: RELEASE_0_9,
+  /** A command that changes the state counts as progress, so that `proposeWhenDue` does not slow down. */
+  progressOfDueWork: RELEASE_0_9,
 } as const
 
 type Switches = Pick<ProtocolConfig, 'shortcuts' | 'behavioursUpTo'>

@@ -64,11 +64,6 @@ export const CORRECTIONS: Partial<Record<Release, readonly Change[]>> = {
       ],
     },
     {
-      name: '`proposeWhenDue` does not slow down while its commands make progress',
-      concerns: ({ steps }) => steps.some((step) => step.do === 'expire' && step.rows > 2),
-      excuse: is.sweepsComeEarlier,
-    },
-    {
       name: 'a `hot()` without a subscriber fails no test',
       concerns: ({ claim, steps }) =>
         claim?.flaw === 'unused crash$' ||

@@ -111,13 +111,3 @@ export const leadingGoesOn: Excuse = (old, next) => {
 
 export const isSweep = ({ step, item, event }: Line): boolean =>
   step?.do === 'expire' && item !== 'offer' && event === 'emits'
-
-/** Accepts an earlier frame for each command after the second. */
-export const sweepsComeEarlier: Excuse = (old, next) => {
-  const [before, after] = [old.filter(isSweep), next.filter(isSweep)]
-  const earlier = (line: Line): Line => {
-    const i = before.indexOf(line)
-    return i < 2 ? line : { ...line, frame: Math.min(line.frame, after[i]?.frame ?? Infinity) }
-  }
-  return [old.map(earlier), next]
-}
