@@ -144,7 +144,7 @@ export function cluster<M extends AnyMachine>(
  * })
  * ```
  *
- * Pass `behavesLike: '0.8'` for the messages and checks of production.
+ * Pass `behavesLike: '0.9'` for the messages and checks of production.
  *
  * Without a machine, the result of a command is the command itself.
  *
