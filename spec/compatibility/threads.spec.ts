@@ -11,8 +11,15 @@ const PROGRAM = fileURLToPath(new URL('threads/program.ts', import.meta.url))
 
 type Crossings = Record<'replica' | 'handle', Record<string, string>>
 
-/** The values that a handle neither passes as the release's `replica()` does nor refuses, by their reason. */
-const ACCEPTED: Readonly<Record<string, readonly string[]>> = {}
+/** The values that cross as to the release's handle, and not as to its `replica()`, by their reason. */
+const ACCEPTED: Readonly<Record<string, readonly string[]>> = {
+  'the manual of 0.8 promises the JSON, which only a check must not get': [
+    'an id with `toJSON` in a query',
+    'an id with `toJSON` in a live query',
+    'an id with `toJSON` from a command',
+    'an id with `toJSON` from a query',
+  ],
+}
 
 async function crossingsIn(bundle: string): Promise<Crossings> {
   const directory = newDirectory()
@@ -36,4 +43,5 @@ it(`values cross to a replica and a thread as in ${LAST_RELEASE}, and a handle m
   const accepted = Object.values(ACCEPTED).flat()
   expect(differences.filter(({ name }) => !accepted.includes(name))).toEqual([])
   expect(differences.map(({ name }) => name).sort()).toEqual(accepted.sort())
+  for (const name of accepted) expect(today.handle[name], name).toBe(old.handle[name])
 })

@@ -64,7 +64,7 @@ export const ACCEPTED: Partial<Record<Release, readonly Accepted[]>> = {
       ],
     },
     {
-      reason: 'a handle neither drops a function nor calls `toJSON` in silence',
+      reason: 'a handle drops no function in silence',
       file: 'spec/extensions/thread/results.spec.ts',
       tests: ['the caller and the streams of a handle both get a function beside other values'],
     },

@@ -15,6 +15,14 @@ class Account {
   }
 }
 
+class Id {
+  readonly tenant = 'bob'
+
+  toJSON(): string {
+    return 'abc'
+  }
+}
+
 const VALUES: Readonly<Record<string, () => unknown>> = {
   'plain data': () => ({ list: [1, 'two', null, true], nested: { text: 'ü\u{1F600}' } }),
   'odd numbers': () => [NaN, Infinity, 2 ** 53, 10n ** 15n],
@@ -25,6 +33,7 @@ const VALUES: Readonly<Record<string, () => unknown>> = {
   'a Uint8Array': () => Uint8Array.of(1, 2),
   'an error with fields': () => Object.assign(new RangeError('too many'), { limit: 3 }),
   'a class with a getter': () => new Account({ tenant: 'bob' }),
+  'an id with `toJSON`': () => new Id(),
   'a symbol key': () => ({ [Symbol.for('tenant')]: 'bob' }),
   'a hidden property': () => Object.defineProperty({}, 'tenant', { value: 'bob' }),
   'a method': () => ({ tenant: () => 'bob' }),

@@ -49,10 +49,7 @@ const SENT: [Named['name'], unknown][] = [
   ['an iterator', [1, 2]],
   ['a late iterator', [...ZEROS, [1, 2]]],
   ['an iterator in a class', { rows: [1, 2] }],
-  [
-    'a function beside other values',
-    [expect.any(Function), new Date(0), expect.any(Object), new Map([[1, 2]])],
-  ],
+  ['a function beside other values', [expect.any(Function), new Date(0), 5, new Map([[1, 2]])]],
 ]
 
 it.each(SENT.slice(0, 2))('a handle reads %s as an array', async (name, expected) => {

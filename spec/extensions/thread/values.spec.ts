@@ -50,7 +50,6 @@ class Money {
   constructor(readonly cents: number) {}
   toJSON = (): string => this.toString()
   toString = (): string => (this.cents / 100).toFixed(2)
-  valueOf = (): number => this.cents
 }
 
 class SoldOut extends RangeError {
@@ -111,12 +110,13 @@ const SAMPLES: Record<string, Sample> = {
   'a promise that toJSON hides': sample(model, (it) => typeof it.connection.opened),
   'a class with a text as its JSON': sample(
     () => new Money(150),
-    (it) => [it.cents, JSON.stringify(it), String(it), Number(it)],
+    (it) => [JSON.stringify(it), String(it)],
   ),
   'a class with only a text': sample(
     () => Object.create({ toString: () => 'seven' }) as { toString(): string },
     (it) => String(it),
   ),
+  'a class with only a number': sample(() => Object.create({ valueOf: () => 7 }) as object, Number),
   'a URL': sample(() => new URL('https://example.com/a'), String),
   'a subclass of Map': sample(
     () => new Basket([['a', 1]]),

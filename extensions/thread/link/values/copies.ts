@@ -12,6 +12,10 @@ export const isContainer = (value: object): boolean =>
   ArrayBuffer.isView(value) ||
   [Array, Map, Set, Date, ArrayBuffer].some((type) => isInstance<object>(value, type))
 
+/** Whether the other thread can build the object itself, so that its `toJSON` does not stand for it. */
+export const isOfBothThreads = (value: object): boolean =>
+  isPlainObject(value) || isContainer(value) || isInstance(value, Error)
+
 export function emptyCopyOf(value: object, hasJson: boolean, place: Place): object {
   if (Array.isArray(value)) return new Array<unknown>(value.length)
   if (ArrayBuffer.isView(value) || isInstance(value, ArrayBuffer)) return value

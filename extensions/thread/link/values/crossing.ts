@@ -1,5 +1,5 @@
-// The law of the link: a value arrives as `replica()` would give it, or its use fails and names the field. What cannot
-// cross fails only if it is used, because most objects of a class are read only by their fields.
+// The law of the link: a value arrives as `replica()` would give it or as its `toJSON`, or its use fails and names the
+// field. What cannot cross fails only if it is used, because most objects of a class are read only by their fields.
 import { decode } from '../../../../lib/codec/decode.ts'
 import { encode } from '../../../../lib/codec/encode.ts'
 import { encodeState } from '../../../../lib/codec/encodeState.ts'

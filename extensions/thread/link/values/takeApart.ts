@@ -6,7 +6,8 @@ import { isTable } from '../../../../lib/protocol/support/tableMark.ts'
 import { isInstance, isPlainObject, prototypeOf } from '../../../../lib/protocol/support/values.ts'
 import { isIterator, isObject } from '../../../../lib/results/search.ts'
 import { classesOf } from '../errors.ts'
-import { define, emptyCopyOf, isContainer, itemsOf } from './copies.ts'
+import { isChecked } from './checked.ts'
+import { define, emptyCopyOf, isContainer, isOfBothThreads, itemsOf } from './copies.ts'
 import { inheritedMembers, isCarried, ownMembers, type Key, type Members } from './members.ts'
 import type { Parts, Patch, Rules, Special } from './parts.ts'
 import { inside, pathOf, refuse, type Place } from './place.ts'
@@ -36,7 +37,7 @@ const INHERITED: PropertyDescriptor = { get: () => undefined }
 export const takeApart = (value: unknown, rules: Rules): Parts => new Taker(rules).take(value)
 
 class Taker {
-  readonly #copies = new Map<object, object>()
+  readonly #copies = new Map<object, unknown>()
   readonly #patches = new Map<object, Patch>()
   readonly #specials = new Set<unknown>()
   readonly #classes = new Map<object | null, { members: Members; copy: object } | undefined>()
@@ -50,7 +51,7 @@ class Taker {
 
   take(value: unknown): Parts {
     const root = { value: undefined }
-    const place = { key: this.rules.name, depth: 0, isHidden: false, getters: 0 }
+    const place = { key: this.rules.name, depth: 0, isHidden: false, getters: 0, isChecked: false }
     this.#set(root, 'value', true, place, () => value)
     for (const work of this.#work.shown) work()
     for (const work of this.#work.hidden) work()
@@ -96,7 +97,8 @@ class Taker {
     if (isIterator(value) && !place.isHidden && !this.rules.isRequest)
       return this.#copy(itemsOf(value, place), place)
     // The rows of a table are plain data.
-    return isTable(value) ? value : this.#object(value, place)
+    if (isTable(value)) return value
+    return this.#object(value, isChecked(value) ? { ...place, isChecked: true } : place)
   }
 
   #symbol(symbol: symbol): Special | undefined {
@@ -106,21 +108,29 @@ class Taker {
     return Reflect.get(Symbol, name) === symbol ? this.#special('well-known', name) : undefined
   }
 
-  #object(value: object, place: Place): object {
+  #object(value: object, place: Place): unknown {
     const own = ownMembers(value)
     const type = this.#classOf(value, place)
     const memberOf = (key: Key) => own.get(key) ?? type?.members.get(key)
     const converts = !(isPlainObject(value) && this.rules.refusesFunctions)
     const isConversion = (key: Key): boolean =>
       converts && CONVERSIONS.has(key) && typeof memberOf(key)?.value === 'function'
-    const hasJson = isConversion('toJSON')
-    const json = hasJson ? (value as { toJSON(): unknown }).toJSON() : value
-    // The log has only this, and a schema notices if it expects an object.
-    if (this.rules.name === 'command' && !isObject(json) && !isContainer(value))
-      return json as never
+    const json = isConversion('toJSON') ? (value as { toJSON(): unknown }).toJSON() : value
+    // The log and a client get such an object as its JSON, so a handler and a caller do too.
+    const followsJson = json !== value && !isOfBothThreads(value)
+    const hasFields = followsJson && isObject(json) && isPlainObject(json)
+    if (followsJson && !hasFields && !place.isChecked) {
+      this.#copies.set(value, this.#copy(json, inside(place, '0')))
+      return this.#copies.get(value)
+    }
+    const shown = hasFields
+      ? Object.keys(json).filter((key) => !(place.isChecked && memberOf(key)))
+      : []
+    // A spread of a result must not reveal what its JSON hides, such as a password.
+    const hides = hasFields && !this.rules.isRequest
     const copy = emptyCopyOf(value, json !== value, place)
     this.#copies.set(value, copy)
-    if (type !== undefined) this.#patch(copy).prototype = type.copy
+    if (type !== undefined && !hides) this.#patch(copy).prototype = type.copy
     if (types.isProxy(value) && !Array.isArray(value)) this.#unnamed(copy, place).isProxy = true
     if (isInstance(value, Error)) {
       this.#patch(copy).classes = classesOf(value)
@@ -128,7 +138,7 @@ class Taker {
     }
     const isShown = (isPlainObject(copy) && json === value) || Array.isArray(copy)
     for (const key of CONVERSIONS.keys())
-      if (isConversion(key))
+      if (isConversion(key) && !(hides && key === 'toJSON'))
         this.#convert(
           value,
           copy,
@@ -138,14 +148,18 @@ class Taker {
         )
     this.#later(place, () => {
       this.#fillContainer(value, copy, place)
-      for (const [key, member] of own) {
-        if (isConversion(key)) continue
+      for (const key of shown)
+        this.#set(copy, key, true, inside(place, key), () => Reflect.get(json as object, key))
+      const isSet = (key: Key): boolean => hasFields && Object.hasOwn(copy, key)
+      for (const [key, given] of own) {
+        if (isConversion(key) || isSet(key)) continue
+        const member = hides ? { ...given, enumerable: false } : given
         const isHidden = !isShown || !isCarried(copy, key, member.enumerable === true)
         this.#member(value, copy, key, member, inside(place, key, isHidden), json)
       }
       for (const [key, member] of type?.members ?? []) {
         const at = inside(place, key, true)
-        if (member.get && !own.has(key) && this.#mayGet(value, at, json))
+        if (member.get && !own.has(key) && !isSet(key) && this.#mayGet(value, at, json))
           this.#member(value, copy, key, INHERITED, at, json)
       }
     })
