@@ -69,6 +69,12 @@ export const ACCEPTED: Partial<Record<Release, readonly Accepted[]>> = {
       tests: ['the caller and the streams of a handle both get a function beside other values'],
     },
     {
+      reason:
+        'the file of the alerts has one more, whose metrics only a server with an archive has',
+      file: 'spec/extensions/admin/handler.spec.ts',
+      tests: ['admin() has the metrics of all alerts'],
+    },
+    {
       reason: 'both inputs take the ids of servers, so a swap was a guess',
       file: 'spec/extensions/testing/marbles/slips.spec.ts',
       tests: [

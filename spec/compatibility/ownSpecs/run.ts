@@ -17,6 +17,9 @@ export interface Failure {
   readonly message: string
 }
 
+/** These helpers are no specs of the API: they fake the port of a thread and the heap, as the product sees them. */
+const FAKES = ['spec/extensions/thread/inProcess.ts', 'spec/support/pretendedHeap.ts']
+
 /** Returns a checkout of the release, in which the product and its build are those of this tree. */
 function overlay(release: Release): string {
   const directory = realpathSync(mkdtempSync(join(tmpdir(), 'rxraft-own-specs-')))
@@ -27,7 +30,7 @@ function overlay(release: Release): string {
   for (const path of readdirSync(sources))
     if (![...PRODUCT, 'node_modules'].includes(path) && !/\.(tar|mjs)$/.test(path))
       copy(sources, path)
-  for (const path of [...PRODUCT, 'dist', 'tools/build', 'package.json', 'tsconfig.json'])
+  for (const path of [...PRODUCT, ...FAKES, 'dist', 'tools/build', 'package.json', 'tsconfig.json'])
     copy('.', path)
   symlinkSync(resolve('node_modules'), join(directory, 'node_modules'), 'junction')
   forwardMovedValues(directory)
