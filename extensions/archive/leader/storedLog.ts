@@ -8,17 +8,22 @@ const foldersIn = async (target: ArchiveTarget, lineage: string): Promise<Folder
     .flatMap((key) => folderOf(key) ?? [])
     .sort((a, b) => a.first - b.first)
 
+const finishedIn = (keys: readonly string[]): SegmentName[] =>
+  segmentsIn(keys).filter(({ isDraft }) => !isDraft)
+
 /** Lists the segments that follow a backup, and the last ones before it. */
 export async function recentSegments(
   target: ArchiveTarget,
   lineage: string,
   backup: Index,
 ): Promise<SegmentName[]> {
-  const folders = await foldersIn(target, lineage)
-  const start = folders.findLastIndex(({ first }) => first <= backup)
   const keys: (readonly string[])[] = []
-  for (const { prefix } of folders.slice(Math.max(0, start))) keys.push(await target.list(prefix))
-  return segmentsIn(keys.flat()).filter(({ isDraft }) => !isDraft)
+  for (const { prefix, first } of (await foldersIn(target, lineage)).toReversed()) {
+    keys.push(await target.list(prefix))
+    // A leader may have died between the mark of a folder and its first segment.
+    if (first <= backup && finishedIn(keys.at(-1)!).length > 0) break
+  }
+  return finishedIn(keys.flat())
 }
 
 /** The segment with which the log after a backup ends, or has its first gap. Without one, the last before the backup. */

@@ -54,14 +54,15 @@ export async function survey(context: Surveying): Promise<Survey> {
       committed,
       `other entries up to ${last!.last} than this cluster`,
     )
-  if (isNew) shipper.begin(lineage, base && endOf(base, last, link))
+  if (isNew) shipper.begin(lineage, base && endOf(backups.find(isWhole)!, last, link))
   return { lineage, backups, committed }
 }
 
-const endOf = (base: Listed, last: SegmentName | undefined, link: Link | undefined): End =>
+/** A log without a segment begins at the oldest backup, so that the states before the newest are not lost. */
+const endOf = (oldest: Listed, last: SegmentName | undefined, link: Link | undefined): End =>
   last
     ? { index: last.last, time: last.time, link, since: 0 }
-    : { index: base.index, time: base.time, since: 0 }
+    : { index: oldest.index, time: oldest.time, since: 0 }
 
 /** Compares a segment with the own log, as far as the node still has those entries and may read the object. */
 async function linkTo(

@@ -40,6 +40,29 @@ describe('the leader', () => {
     expect(await rowsIn(s.shelf)).toEqual([1, 2])
   })
 
+  it.each([
+    ['its first segment', [], 1],
+    ['the first segment of a folder', [1], 1],
+    ['the first segments of three folders', [1], 3],
+  ])('leaves no gap if it dies after a backup, and before %s', async (_, shipped, backups) => {
+    const s = new Archiving('abc', { backupEvery: 2_000 }, { machine: ledger })
+    const holdsSegments = (call: string, key: string) =>
+      call === 'put' && key.includes('/log/') && key.endsWith('.gz') && refuse('down')
+    if (shipped.length === 0) s.shelf.before = holdsSegments
+    s.start('abc')
+    await s.next()
+    for (const by of shipped) await s.apply('a', add(by)).then(() => s.flushed())
+    s.shelf.before = holdsSegments
+    const index = await s.commit('a', add(2))
+    for (let i = 0; i < backups; i++) await s.apply('a', add(3)).then(() => s.next())
+    const folders = s.shelf.keys().filter((key) => key.includes('/folders/')).length
+    await s.until(() => s.shelf.keys().filter((key) => key.includes('/folders/')).length > folders)
+    s.crash('a')
+    s.shelf.before = noop
+    await s.flushed('bc')
+    expect(await rowsIn(s.shelf, { index })).toEqual([...shipped, 2])
+  })
+
   it.each(['a', 'abc'])('ships its last entries when the servers %s stop together', async (ids) => {
     const s = new Archiving(ids, HOURLY, { machine: ledger })
     s.shelf.logEvery = 60_000
