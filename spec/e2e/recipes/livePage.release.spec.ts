@@ -94,6 +94,7 @@ it('a reader that reads nothing does not hold up a stop', async () => {
   }
   let isClosed = false
   one.node.onStop(() => server.close(() => (isClosed = true)))
-  await one.node.stop()
+  // Node.js drops the reader after two or three timeouts, for which the default leaves no time.
+  await one.node.stop({ timeout: 60_000 })
   expect(isClosed).toBe(true)
 })
