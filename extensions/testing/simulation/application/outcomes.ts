@@ -14,6 +14,9 @@ class Past {
   readonly failed = new Set<Index>()
   /** The failures that the application could see. */
   readonly reported = new Set<Index>()
+  /** Failures in the transaction that a database holds during the check of its start. A crash drops it. */
+  readonly held = new Set<Index>()
+  isStarting = false
   /** The commands that have had an effect on the present state of a reducer. */
   successes: Index[] = []
 
@@ -71,6 +74,7 @@ export class Outcomes {
         past.successes = commandsIn(this.stage.application.restored(id))
       if (event.type === 'applied') for (const batch of event.batches) this.#onApplied(id, batch)
     }
+    past.isStarting = state.comparison.replay.start !== undefined
     past.lastLoaded = Math.min(past.lastLoaded, (save?.batches[0]?.index ?? Infinity) - 1)
     for (const index of applied.flatMap((batch) => past.newFailures(batch)))
       past.reported.add(index)
@@ -82,7 +86,7 @@ export class Outcomes {
     for (const { index, ok } of batch.results as readonly Applied<Command, string>[]) {
       if (ok) past.successes.push(index)
       stage.demand(
-        !ok || !past.reported.has(index),
+        !ok || !past.reported.has(index) || past.held.has(index),
         'failed stays failed',
         () => `${id} reported that entry ${index} failed, and applied it later`,
       )
@@ -93,7 +97,10 @@ export class Outcomes {
         () => `${id} refuses entry ${index}, which failed only in a replay`,
       )
     }
-    for (const index of past.newFailures(batch)) past.failed.add(index)
+    for (const index of past.newFailures(batch)) {
+      past.failed.add(index)
+      if (past.isStarting && stage.application.holdsTransactions) past.held.add(index)
+    }
   }
 }
 
