@@ -54,15 +54,30 @@ export async function survey(context: Surveying): Promise<Survey> {
       committed,
       `other entries up to ${last!.last} than this cluster`,
     )
-  if (isNew) shipper.begin(lineage, base && endOf(backups.find(isWhole)!, last, link))
+  if (isNew) {
+    const start = last || !base ? base : await firstWithLog(node, backups, base)
+    shipper.begin(lineage, start && endOf(start, last, link))
+  }
   return { lineage, backups, committed }
 }
 
-/** A log without a segment begins at the oldest backup, so that the states before the newest are not lost. */
-const endOf = (oldest: Listed, last: SegmentName | undefined, link: Link | undefined): End =>
+/** A log without a segment begins as early as this node allows, so that the states before the newest backup are not lost. */
+async function firstWithLog(
+  node: Surveying['node'],
+  backups: readonly Listed[],
+  newest: Listed,
+): Promise<Listed> {
+  for (const backup of backups.filter((it) => isWhole(it) && it.index < newest.index)) {
+    const next = backup.index + 1
+    if (await firstValueFrom(logTapOf(node).read(next, next, Infinity))) return backup
+  }
+  return newest
+}
+
+const endOf = (base: Listed, last: SegmentName | undefined, link: Link | undefined): End =>
   last
     ? { index: last.last, time: last.time, link, since: 0 }
-    : { index: oldest.index, time: oldest.time, since: 0 }
+    : { index: base.index, time: base.time, since: 0 }
 
 /** Compares a segment with the own log, as far as the node still has those entries and may read the object. */
 async function linkTo(
