@@ -3,6 +3,7 @@ import { encrypted, openArchive, type ArchiveTarget, type OpenArchiveOptions } f
 import { generateX25519Identity } from 'age-encryption'
 import { memory, memoryDisk } from 'rxraft/storage/memory'
 import { describe, expect, it, vi } from 'vitest'
+import { segmentsIn } from '../../../extensions/archive/keys.ts'
 import { add, ALL, ledger } from './ledger.ts'
 import { Archiving, archiving, refuse } from './support.ts'
 
@@ -61,6 +62,9 @@ describe('the leader', () => {
     s.shelf.before = noop
     await s.flushed('bc')
     expect(await rowsIn(s.shelf, { index })).toEqual([...shipped, 2])
+    // The next leader goes on at the stored end, because it may no longer have the entries before.
+    const segments = segmentsIn(s.shelf.keys())
+    expect(segments.filter(({ first }, i) => i > 0 && first <= segments[i - 1]!.last)).toEqual([])
   })
 
   it.each(['a', 'abc'])('ships its last entries when the servers %s stop together', async (ids) => {
