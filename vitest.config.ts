@@ -132,6 +132,8 @@ export default defineConfig({
       reportsDirectory: 'coverage/report',
     },
     sequence: { sequencer: LongestFirst },
-    reporters: process.env.CI ? [brief, ['json', { outputFile: results }]] : [brief],
+    reporters: process.env.CI ? [brief, 'json'] : [brief],
+    // As an option of the reporter, the file would win over `--outputFile`.
+    ...(process.env.CI && { outputFile: results }),
   },
 })

@@ -1,7 +1,8 @@
 import { readFileSync, rmSync } from 'node:fs'
 import { transform } from 'esbuild'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import packageJson from '../../../package.json' with { type: 'json' }
+import { huntInSpec } from '../../../tools/mutants/inSpecs.ts'
 import { plant, type Mutant } from '../../../tools/mutants/mutant.ts'
 import { testsOf } from '../../../tools/mutants/stages.ts'
 import { mutants } from '../../../tools/mutants/table.ts'
@@ -66,6 +67,14 @@ describe('a run', () => {
     onTestFinished(() => rmSync('data/mutants/of-a-spec'))
     rememberSeed('of-a-spec', seed)
     expect(seedsFor('of-a-spec', 3)).toEqual(expected)
+  })
+
+  test.for(['', 'true'])('reads the verdict of a spec with CI=%s', { tags: 'long' }, async (ci) => {
+    onTestFinished(() => void vi.unstubAllEnvs())
+    vi.stubEnv('CI', ci)
+    const mutant = mutants.find(({ name }) => name === 'address-outlives-its-name')!
+    const spec = mutant.setting!.spec!
+    expect(await huntInSpec([spec], mutant, 200)).toMatchObject({ checker: spec })
   })
 })
 
