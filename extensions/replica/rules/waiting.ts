@@ -1,6 +1,6 @@
 import { peerAddress } from '../addresses.ts'
 import { describeSettings, listedOthers, obstacleOf, type Obstacle } from './bootstrap.ts'
-import { CHECK, doubtOf, list, lookupDoubt, silenceDoubt } from './doubts.ts'
+import { CHECK, doubtOf, list, lookupDoubt, silenceDoubt, type Doubt } from './doubts.ts'
 import { awaitsRestart, goneVoters } from './healing.ts'
 import { identities, latestLead, lostQuorum } from './lifecycle.ts'
 import { leaderlessFor, type ReplicaState } from './state.ts'
@@ -62,11 +62,11 @@ function lookupFailed(state: ReplicaState): Waiting {
   return waiting('lookup-failed', cause, remedy)
 }
 
+const suffixOf = (doubt: Doubt | undefined): string =>
+  doubt === undefined ? '' : `; ${doubt.cause}`
+
 /** What may keep other replicas away, as the end of a message. */
-function seen(state: ReplicaState): string {
-  const doubt = lookupDoubt(state) ?? silenceDoubt(state)
-  return doubt === undefined ? '' : `; ${doubt.cause}`
-}
+const seen = (state: ReplicaState): string => suffixOf(lookupDoubt(state) ?? silenceDoubt(state))
 
 export function waitingOf(state: ReplicaState): Waiting | undefined {
   const conflict = conflictOf(state)
@@ -288,7 +288,7 @@ function forMembers(state: ReplicaState): Waiting | undefined {
   if (awaitsRestart(state))
     return waiting(
       'no-standby',
-      `the cluster goes on after the shutdown of ${list(gone)}`,
+      `the cluster goes on after the shutdown of ${list(gone)}${suffixOf(lookupDoubt(state))}`,
       'That is normal in a restart. Otherwise start one more replica for each',
     )
   if (gone.length > 0)

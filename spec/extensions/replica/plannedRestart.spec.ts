@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { Fleet, formed, warningsOf } from '../../../tools/sim/replicas/fleet.ts'
+import { Fleet, formed, waitingOf, warningsOf } from '../../../tools/sim/replicas/fleet.ts'
 
 it.each(['the leader', 'a follower'])(
   'after a planned stop of %s, the others warn only after a minute, and nobody speaks of standbys',
@@ -16,3 +16,16 @@ it.each(['the leader', 'a follower'])(
     expect(messages.join()).not.toContain('standby')
   },
 )
+
+it('after a planned stop, the leader names its failing lookup, which could hide the next replica', async () => {
+  const fleet = new Fleet(1)
+  const hosts = await formed(fleet)
+  fleet.writeEvery = NaN
+  const leader = fleet.leader!
+  await fleet.leave([hosts.find((host) => host !== leader)!])
+  await fleet.run(15_000)
+  expect(waitingOf(leader)?.message).toMatch(/after the shutdown of [\w-]+$/)
+  fleet.lookup = () => undefined
+  await fleet.run(15_000)
+  expect(waitingOf(leader)?.message).toMatch(/after the shutdown of .*SERVFAIL/)
+})
