@@ -326,7 +326,7 @@ describe('a start with the same data', () => {
       cluster.join('a'),
       filter((it) => isHeard || !hasNote(it)),
     )
-    servers.start(first, 'a', { transport, maxUncommittedBytes: 1024 }, 1_000)
+    servers.start(first, 'a', { transport, maxUncommittedBytes: 1024 }, 500)
     servers.finish(cluster.node('b').transfer('a'))
     cluster.pass(50)
     let role: unknown
@@ -339,7 +339,8 @@ describe('a start with the same data', () => {
     expect(servers.outcome('a')).toBe('waits')
     isHeard = true
     cluster.pass(500)
-    expect(servers.outcome('a')).toBe('ready')
+    // A leader that stays unready passes on its leadership, and would get its check from the next one.
+    expect([servers.outcome('a'), role]).toEqual(['ready', 'leader'])
   })
 
   it('does not warn during a rollback of new hooks', () => {
