@@ -27,9 +27,6 @@ const PART_BYTES = 128 * 1024
 /** What msgpackr takes: bytes for each byte that it writes, and for each object. */
 const WHOLE = { perByte: 6, perObject: 100 }
 
-/** A map of `Pointers` has one entry for so many bytes of the heap, and then takes 3 % of it. */
-const HEAP_PER_ENTRY = 1024
-
 /** Reads the whole value at once. Short bytes are valid until the next call of any encoder. */
 export function encodeWithin(
   spare: () => Spare,
@@ -47,7 +44,7 @@ export function encodeWithin(
 }
 
 function encodeInParts(spare: () => Spare, value: unknown, detach: Detach): Uint8Array | LongPiece {
-  const pointers = new Pointers(2 ** Math.floor(Math.log2(spare().heapLimit / HEAP_PER_ENTRY)))
+  const pointers = new Pointers(spare().heapLimit)
   const results = new Map<object, unknown>()
   const write = (seen: Seen) =>
     new Writer('state', 'state', false, seen, detach, results).writeParts(value, PART_BYTES)

@@ -1,11 +1,9 @@
 // msgpackr writes the same pointers, but holds several objects for each one of the state until it is done.
+import { ObjectMap } from '../support/objectMap.ts'
 import { EXT, FORM } from './format.ts'
 import { u32 } from './heads.ts'
 
 const TARGET_BYTES = 6
-
-/** V8 has no larger map. */
-const MAX_ENTRIES = 2 ** 23
 
 /** What the writer of a state knows about the objects that it has met. */
 export interface Seen {
@@ -20,44 +18,34 @@ const pointerTo = (number: number): number[] => [FORM.fix4, EXT.pointer, ...u32(
 /** Lets an object that occurs again in a state point to its first place. */
 export class Pointers implements Seen {
   /** The offset of each object, or minus its number once it has occurred again. */
-  #places = [new Map<object, number>()]
+  readonly #places: ObjectMap<number>
   /** The offsets of the objects that have a number, from 1 on. */
   readonly #targets: number[] = []
 
-  /** A map that grows takes three times its memory for a moment. So each gets only `mapSize` entries, a power of two. */
-  constructor(private readonly mapSize = MAX_ENTRIES) {}
+  constructor(heapLimit = Infinity) {
+    this.#places = new ObjectMap(heapLimit)
+  }
 
   add(value: object, offset: number): void {
-    if (this.#places.at(-1)!.size >= Math.min(this.mapSize, MAX_ENTRIES))
-      this.#places.push(new Map())
-    this.#places.at(-1)!.set(value, offset)
+    this.#places.add(value, offset)
   }
 
   to(value: object): number[] | undefined {
-    for (const places of this.#places) {
-      let place = places.get(value)
-      if (place === undefined) continue
-      if (place >= 0) places.set(value, (place = -this.#targets.push(place)))
-      return pointerTo(-place)
-    }
-    return undefined
+    let place = this.#places.get(value)
+    if (place === undefined) return undefined
+    if (place >= 0) this.#places.replace(value, (place = -this.#targets.push(place)))
+    return pointerTo(-place)
   }
 
   /** Call it when the value is written. It frees the list of objects, unless `again` needs that. */
   end(): void {
-    if (this.#targets.length === 0) this.#places = []
+    if (this.#targets.length === 0) this.#places.clear()
   }
 
   /** Gives the same pointers to another writer of the same value. */
   again(): Seen {
     const isWritten = new Uint8Array(this.#targets.length + 1)
-    const numberOf = (value: object): number => {
-      for (const places of this.#places) {
-        const place = places.get(value)
-        if (place !== undefined) return Math.max(0, -place)
-      }
-      return 0
-    }
+    const numberOf = (value: object): number => Math.max(0, -(this.#places.get(value) ?? 0))
     return {
       add: (value) => void (isWritten[numberOf(value)] = 1),
       to(value) {

@@ -1,5 +1,9 @@
 import { isTable } from '../../../lib/protocol/support/tableMark.ts'
 import { isInstance } from '../../../lib/protocol/support/values.ts'
+import { heapBytes } from '../../../lib/support/memory.ts'
+import { ObjectMap } from '../../../lib/support/objectMap.ts'
+
+let heapLimit: number | undefined
 
 /** Searches a value at any depth. Returns the first object that `matches`, with a path such as `.carts.get("a")[0]`. */
 export function findObject(
@@ -9,11 +13,12 @@ export function findObject(
 ): { readonly value: object; readonly path: string } | undefined {
   if (!isObject(root)) return undefined
   // A map also iterates over what is added meanwhile, so it is the queue too.
-  const parents = new Map<object, object | undefined>([[root, undefined]])
+  const parents = new ObjectMap<object>((heapLimit ??= heapBytes()))
+  parents.add(root, root)
   for (const value of parents.keys()) {
     if (matches(value)) return { value, path: pathTo(value, parents) }
     for (const child of childrenOf(value)) {
-      if (isObject(child) && !parents.has(child)) parents.set(child, value)
+      if (isObject(child) && parents.get(child) === undefined) parents.add(child, value)
     }
   }
   return undefined
@@ -23,15 +28,21 @@ const isAnyObject = (value: unknown): value is object => typeof value === 'objec
 
 function childrenOf(value: object): Iterable<unknown> {
   if (Array.isArray(value) || isInstance(value, Set)) return value as Iterable<unknown>
-  if (isInstance<Map<unknown, unknown>>(value, Map)) return [...value.values(), ...value.keys()]
+  if (isInstance<Map<unknown, unknown>>(value, Map)) return valuesAndKeysOf(value)
   // A table has checked and frozen its rows.
   if (isTable(value)) return []
   return ArrayBuffer.isView(value) ? [] : Object.values<unknown>(value as Record<string, unknown>)
 }
 
-function pathTo(value: object, parents: ReadonlyMap<object, object | undefined>): string {
+function* valuesAndKeysOf(map: ReadonlyMap<unknown, unknown>): Generator<unknown> {
+  yield* map.values()
+  yield* map.keys()
+}
+
+/** The root is its own parent. */
+function pathTo(value: object, parents: ObjectMap<object>): string {
   let path = ''
-  for (let child = value; parents.get(child) !== undefined; child = parents.get(child)!) {
+  for (let child = value; parents.get(child) !== child; child = parents.get(child)!) {
     path = stepTo(child, parents.get(child)!) + path
   }
   return path
