@@ -19,6 +19,13 @@ const TIGHT = 0.8
 export const restAfter = (heap: HeapUse, took: Millis): Millis =>
   heap.lasting() >= TIGHT * heap.limit ? took : 0
 
+/** A slice of the usual length can allocate nearly this much. */
+const SLICE_BYTES = 24 * 2 ** 20
+
+/** A collection that is under way keeps the garbage of a slice, and V8 ends the process if that does not fit. */
+export const maxSliceIn = (heap: HeapUse): Millis =>
+  heap.limit - heap.lasting() < SLICE_BYTES ? 1 : Infinity
+
 interface Restoring {
   readonly view: { readonly index: Index }
   readonly pendingBytes: number

@@ -29,11 +29,12 @@ export function apply(
   return applyWithRests(applyBatch, () => 0, scheduler)
 }
 
-/** Like `apply`. `restAfter` gets the time that a slice took, and returns the pause before the next one. */
+/** Like `apply`. `restAfter` gets the time that a slice took, and returns the pause before the next one. `maxSlice` can shorten a slice. */
 export function applyWithRests(
   applyBatch: (batch: Batch) => AppliedBatch,
   restAfter: (took: Millis) => Millis,
   scheduler: SchedulerLike = monotonicScheduler,
+  maxSlice: () => Millis = () => Infinity,
 ): OperatorFunction<Step, Event> {
   return (steps) =>
     new Observable<Event>((subscriber) => {
@@ -44,10 +45,11 @@ export function applyWithRests(
         nextSlice = undefined
         const at = scheduler.now()
         const batches: AppliedBatch[] = []
+        const length = Math.min(MAX_APPLY_MS, maxSlice())
         let took: Millis
         try {
           do batches.push(applyBatch(backlog.shift()!))
-          while ((took = scheduler.now() - at) < MAX_APPLY_MS && backlog.length > 0)
+          while ((took = scheduler.now() - at) < length && backlog.length > 0)
         } catch (error) {
           return subscriber.error(error)
         }

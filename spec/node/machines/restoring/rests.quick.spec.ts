@@ -4,7 +4,11 @@ import { VirtualClock } from '../../../../extensions/testing/simulation/time/vir
 import type { Batch } from '../../../../lib/protocol/batch.ts'
 import type { Event } from '../../../../lib/protocol/events.ts'
 import type { Step } from '../../../../lib/protocol/turn.ts'
-import { frugalRestore, restAfter } from '../../../../node/machines/restoring/frugalRestore.ts'
+import {
+  frugalRestore,
+  maxSliceIn,
+  restAfter,
+} from '../../../../node/machines/restoring/frugalRestore.ts'
 import { applyWithRests } from '../../../../operators/engine/effects/apply.ts'
 
 /** Each slice of work takes 30 ms. */
@@ -57,4 +61,26 @@ it.each(RESTS)('with %i of 100 bytes in use, a replay rests %i ms after a slice'
   ).subscribe(() => times.push(clock.now()))
   clock.runUntil(100)
   expect(times).toEqual([0, rest])
+})
+
+it.each([
+  [24, [10, 2]],
+  [23, Array.from({ length: 12 }, () => 1)],
+])('with %i MiB of heap left, a replay has slices of %j ms', (room, slices) => {
+  const { clock, heap } = scene(0)
+  let busy = 0
+  const scheduler = { now: () => clock.now() + busy, schedule: clock.schedule.bind(clock) }
+  const committed: readonly Batch[] = Array.from(
+    { length: 12 },
+    (_, i) => ({ index: i + 1, count: 1 }) as Batch,
+  )
+  const applyBatch = (batch: Batch) => (busy++, { batch, results: [] })
+  const maxSlice = () => maxSliceIn({ ...heap, limit: room * 2 ** 20 })
+  const lengths: unknown[] = []
+  NEVER.pipe(
+    startWith({ committed } as Step),
+    applyWithRests(applyBatch, () => 0, scheduler, maxSlice),
+  ).subscribe((event) => lengths.push(event.type === 'applied' && event.took))
+  clock.runUntil(100)
+  expect(lengths).toEqual(slices)
 })
