@@ -18,10 +18,10 @@ function alive(): number {
   return getHeapStatistics().used_heap_size
 }
 
-let atLastRow: number[] | undefined
+const atLastRow: number[] = []
 const lastRow = {
   get id() {
-    atLastRow?.push(alive())
+    atLastRow.push(alive())
     return count
   },
 }
@@ -29,7 +29,7 @@ const rows = () => Array.from({ length: count }, (_, id) => (id < count - 1 ? { 
 
 const node = raft({
   id: 'a',
-  machine: { initial: {}, apply: () => [STATES[kind](rows()), 0] },
+  machine: { initial: {} as object, apply: () => [STATES[kind](rows()), 0] },
   storage: memory(),
 })
 node.connect()
@@ -40,7 +40,7 @@ const ballast: unknown[] = []
 while (alive() < 40 * 2 ** 20) ballast.push(Array.from({ length: 250_000 }))
 
 const before = alive()
-atLastRow = []
+atLastRow.length = 0
 await node.promises.snapshot()
 console.log(JSON.stringify(atLastRow.map((bytes) => bytes - before)))
 ballast.length = 0
