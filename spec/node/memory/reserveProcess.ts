@@ -27,9 +27,10 @@ const lastRow = {
 }
 const rows = () => Array.from({ length: count }, (_, id) => (id < count - 1 ? { id } : lastRow))
 
+const initial: object = {}
 const node = raft({
   id: 'a',
-  machine: { initial: {} as object, apply: () => [STATES[kind](rows()), 0] },
+  machine: { initial, apply: () => [STATES[kind](rows()), 0] },
   storage: memory(),
 })
 node.connect()
