@@ -146,13 +146,16 @@ const inQueue = (add: Data['add']): Data => ({
     ),
 })
 
-/** The first tenth of each step is a thousand times as long as the rest, except in the steps that `isLight` names. */
+/** Four steps under way then take 2 % of the heap. A small heap has only 5 % between full and V8's end of it. */
+const LONG_TEXT = node.tools.memory()!.size > 2 ** 27 ? 30_000 : 7500
+
+/** The first tenth of each step is far longer than the rest, except in the steps that `isLight` names. */
 function uneven(
   part: typeof parts.array | typeof parts.map,
   isLight: (step: number) => boolean,
 ): Data {
   const lengthOf = (n: number) =>
-    isLight(Math.floor(n / STEP)) || n % STEP >= STEP / 10 ? 30 : 30_000
+    isLight(Math.floor(n / STEP)) || n % STEP >= STEP / 10 ? 30 : LONG_TEXT
   return {
     add: (from) =>
       part.apply({
