@@ -1,5 +1,6 @@
 // A program of 0.7: rows without `grows` fill a share of the heap, and jobs come and go beside them.
 import { getHeapSpaceStatistics } from 'node:v8'
+import { concatMap, interval, lastValueFrom, take } from 'rxjs'
 import { combine, defineMachine } from 'rxraft'
 import { coordinate, coordination } from 'rxraft/coordination'
 import { replica } from 'rxraft/replica'
@@ -41,7 +42,12 @@ for (let left = bytes - alive(); left > bytes / 100; left = bytes - alive()) {
     await node.apply({ type: 'insert', added: Array.from({ length: 100 }, (_, i) => row(i)) })
 }
 
-// Twice as long as a peak may last.
-for (const end = performance.now() + 10_000; performance.now() < end;) await mails.add(1)
+// Twice as long as a peak may last. Without a pace, the log of a fast host would fill the heap, in 0.7 too.
+await lastValueFrom(
+  interval(20).pipe(
+    take(500),
+    concatMap(() => mails.add(1)),
+  ),
+)
 console.log(JSON.stringify(node.tools.memory()))
 process.exit(0)
