@@ -66,6 +66,7 @@ export class Replays {
     const start = this.#starts.get(id)
     if (start === undefined) return
     this.#follow(start, step)
+    this.#forgetUndone(id, start)
     const { catchUp, snapshots, appliedIndex } = step.state
     const hasSnapshot = (index: Index): boolean => index <= (snapshots.writing?.meta?.index ?? 0)
     const isSaved = (index: Index): boolean => step.save?.failed?.includes(index) === true
@@ -103,6 +104,16 @@ export class Replays {
       for (const { results } of event.batches)
         for (const { ok, index } of results as readonly Result[]) if (!ok) start.failed.push(index)
     }
+  }
+
+  /** A new database can let a saved failure succeed. Once the next one fails it again, the server knows of no success. */
+  #forgetUndone(id: NodeId, { failed, saved }: Start): void {
+    const undone = failed.filter((index) => saved.includes(index))
+    if (undone.length === 0) return
+    this.#reported.set(
+      id,
+      this.#reported.get(id)!.filter((index) => !undone.includes(index)),
+    )
   }
 
   #isKnown(index: Index): boolean {
