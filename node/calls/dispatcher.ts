@@ -267,7 +267,7 @@ export class Dispatcher<C, R> {
     for (const answer of step.answers) this.#onAnswer(answer)
     if (answersStaleReads(step.state)) this.indexReads.onApplied(step.state.appliedIndex)
     if (step.restore?.offset === 0) {
-      this.proposals.logged.onSnapshotRestored(step.restore.mark.index)
+      this.proposals.logged.onSnapshotRestored(step.restore.mark.index, step.restore.mark.term)
     }
     const isSkippable = isRoutine(this.#state, step)
     this.#state = step.state

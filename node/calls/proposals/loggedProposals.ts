@@ -76,17 +76,21 @@ export class LoggedProposals<R> {
     }
   }
 
-  /** A restored snapshot covers the log up to `index`. It does not say what happened to the commands there. */
-  onSnapshotRestored(index: Index): void {
+  /**
+   * A restored snapshot covers the log up to `index`. It does not say what happened to the commands there. The `term` of its
+   * last entry proves that later commands of an earlier term are lost (§5.3).
+   */
+  onSnapshotRestored(index: Index, term: Term = 0): void {
     this.#settledIndex = Math.max(this.#settledIndex, index)
     // Look at all batches: those of several terms are not in the order of their indexes.
     for (const batch of this.#batches.splice(0)) {
       const from = batch.nextResult
       const end = batch.index + batch.observers.length
-      batch.nextResult = Math.max(from, Math.min(index + 1, end))
+      batch.nextResult = batch.term < term ? end : Math.max(from, Math.min(index + 1, end))
       if (batch.nextResult < end) this.#batches.push(batch)
       for (let i = from; i < batch.nextResult; i++) {
-        notifyFailure(batch.observers[i - batch.index]!, this.diverged ?? new Overtaken(i))
+        const error = i > index ? new Superseded(i) : (this.diverged ?? new Overtaken(i))
+        notifyFailure(batch.observers[i - batch.index]!, error)
       }
     }
   }

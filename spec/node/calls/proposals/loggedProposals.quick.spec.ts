@@ -84,6 +84,18 @@ describe('proposals and a restored snapshot', () => {
     expect(notified.slice(5)).toEqual(['d Superseded'])
   })
 
+  it.each([
+    [1, ['x Overtaken']],
+    [2, ['x Overtaken']],
+    [3, ['x Overtaken', 'y Superseded', 'z Superseded']],
+  ])('of commands of term 2, a snapshot that ends in term %i fails %j', (term, failed) => {
+    const { proposals, accept, notified } = createProposals()
+    accept(3, 2, 'x', 'y')
+    accept(5, 2, 'z')
+    proposals.logged.onSnapshotRestored(3, term)
+    expect(notified).toEqual(failed)
+  })
+
   it('commands that a snapshot covers are reported once, even if their entries are applied later', () => {
     const { proposals, accept, apply, notified } = createProposals()
     accept(3, 1, 'x')
