@@ -12,6 +12,7 @@ import { NO_BUG } from '../../../extensions/testing/simulation/application/world
 import { StorageError } from '../../../lib/protocol/errors.ts'
 import { ASK_MS } from '../../../lib/protocol/comparison/state/comparison.ts'
 import { simulateScript } from '../../../tools/sim/everything.ts'
+import { profiles } from '../../../tools/sim/profiles.ts'
 
 const SEEDS = Array.from({ length: Number(process.env['SEEDS'] ?? 1) }, (_, i) => i + 1)
 const NEVER_MS = 1e9
@@ -155,4 +156,14 @@ describe.each(SEEDS)('with seed %i, a cluster recovers', (seed) => {
     const preset = { bugs, features: [] }
     expect(await faultsOf(3, preset, holdSplittingCommand)).toContain('lastingDifference')
   })
+})
+
+// No script reaches these cases yet, so a change of the simulator can lead their seeds elsewhere.
+it.each([
+  ['a saved failure succeeds in a new database, and fails in the next', 111_427_550],
+  ['a server restarts while it copies a state that lacks its success', 101_080_841],
+  ['a repair brings the only entry of a later term to a former leader', 101_080_833],
+])('a cluster recovers when %s', (_, seed) => {
+  const { nodes, seconds, simulate } = profiles.application
+  expect(simulate({ seed, nodes, duration: 1_000 * seconds }).violations).toEqual([])
 })

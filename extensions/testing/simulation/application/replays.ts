@@ -66,7 +66,7 @@ export class Replays {
     const start = this.#starts.get(id)
     if (start === undefined) return
     this.#follow(start, step)
-    this.#forgetUndone(id, start)
+    this.#forgetUndone(id, start, comparison.replay.start?.isCopying === true)
     const { catchUp, snapshots, appliedIndex } = step.state
     const hasSnapshot = (index: Index): boolean => index <= (snapshots.writing?.meta?.index ?? 0)
     const isSaved = (index: Index): boolean => step.save?.failed?.includes(index) === true
@@ -106,9 +106,9 @@ export class Replays {
     }
   }
 
-  /** A new database can let a saved failure succeed. Once the next one fails it again, the server knows of no success. */
-  #forgetUndone(id: NodeId, { failed, saved }: Start): void {
-    const undone = failed.filter((index) => saved.includes(index))
+  /** A server gives up a success of its lost database if it has also saved a failure, or asks for the state of its peers. */
+  #forgetUndone(id: NodeId, { failed, saved }: Start, isCopying: boolean): void {
+    const undone = failed.filter((index) => isCopying || saved.includes(index))
     if (undone.length === 0) return
     this.#reported.set(
       id,
