@@ -210,6 +210,9 @@ function* repairAll(run: ClusterRun): Script {
   const from = source![0]!
   const repairs = () => others.flat().map((id) => nodeOf(stage, id).repair({ from }))
   if (others.length > 0) yield* stage.succeed('repair()', () => forkJoin(repairs()))
+  // The copies keep the results of a bug. Without a snapshot, an equal server would lose them in its next replay.
+  for (const id of others.length > 0 ? source!.slice(1) : [])
+    yield* stage.succeed('snapshot()', () => nodeOf(stage, id).snapshot())
   yield* stage.until('a repair ends a difference', () => wrongSide(stage, [stage.memberIds]))
   if (others.length > 0 && !stage.world.rules.hasFingerprints) yield* compareOutcomes(run)
 }
