@@ -162,6 +162,7 @@ describe.each(SEEDS)('with seed %i, a cluster recovers', (seed) => {
 it.each([
   ['a saved failure succeeds in a new database, and fails in the next', 111_427_550],
   ['a server restarts while it copies a state that lacks its success', 101_080_841],
+  ['the only server with a success accepts its loss', 500_000_073],
   ['a repair brings the only entry of a later term to a former leader', 101_080_833],
   ['a deploy takes a bug from a server that needed no repair', 188_899_208],
 ])('a cluster recovers when %s', (_, seed) => {

@@ -91,6 +91,7 @@ export class Replays {
       'a success stays a success',
       () => `${id} turns ready at entry ${appliedIndex}, and has not replayed entry ${start.end}`,
     )
+    this.#forgetUndone(id, start, true)
     this.#spent.set(id, accepted)
     this.#starts.delete(id)
   }
@@ -106,9 +107,9 @@ export class Replays {
     }
   }
 
-  /** A server gives up a success of its lost database if it has also saved a failure, or asks for the state of its peers. */
-  #forgetUndone(id: NodeId, { failed, saved }: Start, isCopying: boolean): void {
-    const undone = failed.filter((index) => isCopying || saved.includes(index))
+  /** A server no longer knows of a success that it may fail: by a saved failure, for a copy, or with a start that has passed. */
+  #forgetUndone(id: NodeId, { failed, saved }: Start, mayFailAny: boolean): void {
+    const undone = failed.filter((index) => mayFailAny || saved.includes(index))
     if (undone.length === 0) return
     this.#reported.set(
       id,
