@@ -107,7 +107,7 @@ export class Replays {
     }
   }
 
-  /** A server no longer knows of a success that it may fail: by a saved failure, for a copy, or with a start that has passed. */
+  /** Forgets a server's success once its replay has rightly failed that entry, because it then reports only the failure. */
   #forgetUndone(id: NodeId, { failed, saved }: Start, mayFailAny: boolean): void {
     const undone = failed.filter((index) => mayFailAny || saved.includes(index))
     if (undone.length === 0) return
