@@ -84,12 +84,21 @@ export function compareFingerprints(
   if (ours === undefined || index < (before.conflict?.index ?? before.agreed)) return before
   const values = valuesToCompare(ours, theirs, level)
   if (values === undefined) return before
-  const [own, other] = values
-  if (own === other) return { agreed: index }
-  return {
-    agreed: Math.min(before.agreed, index - 1),
-    conflict: before.conflict ?? { kind: 'fingerprint', index, own, other, foundAt: at },
-  }
+  const [own, other, component] = values
+  if (own === other) return { agreed: index, ...lackedBy(theirs, ours) }
+  const agreed = Math.min(before.agreed, index - 1)
+  if (before.conflict) return { ...before, agreed }
+  const conflict = { kind: 'fingerprint', index, own, other, foundAt: at } as const
+  return { agreed, conflict, ...(component !== undefined && { component }) }
+}
+
+/** A peer can confirm only the components that it has. An empty table equals an absent one. */
+function lackedBy({ components }: Fingerprint, own: Fingerprint): Pick<Finding, 'lacks'> {
+  const names = new Set(components?.map(([name]) => name))
+  const lacks = (components && own.components ? own.components : [])
+    .filter(([name, value]) => !names.has(name) && !(name.startsWith('tables:') && value === '0'))
+    .map(([name]) => name)
+  return lacks.length > 0 ? { lacks } : {}
 }
 
 /** A `value` also changes with the code, so it counts only where there is nothing better. */
@@ -97,10 +106,10 @@ function valuesToCompare(
   own: Fingerprint,
   other: Fingerprint,
   level: number,
-): readonly [own: string, other: string] | undefined {
+): readonly [own: string, other: string, component?: string | undefined] | undefined {
   if (own.components && other.components) {
-    const [, ours = '', theirs = ''] = firstOther(own.components, other.components) ?? []
-    return [ours, theirs]
+    const [name, ours = '', theirs = ''] = firstOther(own.components, other.components) ?? []
+    return [ours, theirs, name]
   }
   const hasBetter = allows(level, 'namedComponents') && (own.components ?? other.components)
   return hasBetter && own.value !== other.value ? undefined : [own.value, other.value]

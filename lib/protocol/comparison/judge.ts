@@ -4,7 +4,13 @@ import { leaderOf, type State } from '../state.ts'
 import { peerOf } from './peers.ts'
 import { update, type Turn } from '../turn.ts'
 import type { Index, Millis, NodeId } from '../types.ts'
-import { ASK_MS, MEASURES, type Difference, type Findings } from './state/comparison.ts'
+import {
+  ASK_MS,
+  MEASURES,
+  type Difference,
+  type Finding,
+  type Findings,
+} from './state/comparison.ts'
 
 /** The error for callers of a server that differs; otherwise `undefined`. */
 export function divergedError(state: State, outcome: Outcome = 'none'): Diverged | undefined {
@@ -47,10 +53,13 @@ function differences(state: State, measure: keyof Findings, at: Millis): Differe
   // Each pair of servers compares its changes at other entries, and may need several questions to find one.
   const [isExact, timeout] = measure === 'changes' ? [false, 10 * ASK_MS] : [true, ASK_MS]
   return voters
-    .flatMap((id) => findingOf(id).conflict ?? [])
-    .flatMap(({ foundAt, ...conflict }) => {
+    .map(findingOf)
+    .flatMap(({ conflict, component }) => (conflict ? [{ ...conflict, component }] : []))
+    .flatMap(({ foundAt, component, ...conflict }) => {
       const { index } = conflict
-      const equal = voters.filter((id) => id === state.config.id || findingOf(id).agreed >= index)
+      const confirms = ({ agreed, lacks = [] }: Finding): boolean =>
+        agreed >= index && !lacks.some((name) => name === component)
+      const equal = voters.filter((id) => id === state.config.id || confirms(findingOf(id)))
       if (isMajority(equal)) return []
       const last = isExact ? index : Number.MAX_SAFE_INTEGER
       const peers = voters.filter((id) => (findingOf(id).conflict?.index ?? Infinity) <= last)

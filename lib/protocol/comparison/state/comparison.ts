@@ -108,6 +108,10 @@ export interface Finding {
   /** Both servers are equal up to this entry. */
   readonly agreed: Index
   readonly conflict?: Conflict | undefined
+  /** The component of the fingerprints that `conflict` is about. */
+  readonly component?: string
+  /** The components of this server's fingerprint that the peer has not, so that `agreed` says nothing about them. */
+  readonly lacks?: readonly string[]
   /** The distance between the two digests, while that of the peer begins at `since`, and this server's at `own`. */
   readonly offset?: { readonly since: Index; readonly own?: Index; readonly value: number }
 }
