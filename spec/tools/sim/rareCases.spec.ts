@@ -165,6 +165,8 @@ it.each([
   ['the only server with a success accepts its loss', 500_000_073],
   ['a repair brings the only entry of a later term to a former leader', 101_080_833],
   ['a deploy takes a bug from a server that needed no repair', 188_899_208],
+  ['a voter without a table stands between two whose tables differ', 500_002_685],
+  ['a failed command succeeds in a replay that ends before its check', 500_001_963],
 ])('a cluster recovers when %s', (_, seed) => {
   const { nodes, seconds, simulate } = profiles.application
   expect(simulate({ seed, nodes, duration: 1_000 * seconds }).violations).toEqual([])

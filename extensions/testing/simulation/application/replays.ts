@@ -10,6 +10,10 @@ import { NO_BUG } from './world.ts'
 interface Start {
   /** The entries whose success a server had reported before it. A later success races with its check, and the comparison finds that. */
   readonly succeeded: ReadonlySet<Index>
+  /** The last entry that was committed before it. */
+  readonly last: Index
+  /** The successes up to `last` that its check has yet to pass. No caller waits for those entries. */
+  readonly unchecked: Index[]
   /** Where its replay ends at the earliest: a late message or an old leader can name a lower commit index. */
   end: Index
   /** The failures that it had saved: they stay failures. */
@@ -30,7 +34,7 @@ export class Replays {
     stage.started$.subscribe(({ id }) => {
       const { last } = stage.model
       const succeeded = new Set([...this.#reported.values()].flat())
-      this.#starts.set(id, { succeeded, end: last, saved: [], failed: [] })
+      this.#starts.set(id, { succeeded, last, unchecked: [], end: last, saved: [], failed: [] })
     })
     stage.stopped$.subscribe(({ id, error }) => {
       if (error instanceof ReplayFailed) this.#onRefusal(id, error)
@@ -55,16 +59,10 @@ export class Replays {
   }
 
   #onStep(id: NodeId, step: Step): void {
-    const reported = this.#reported.get(id) ?? []
-    const isReplaced = step.events.some((it) => it.type === 'pieceRestored' && !it.isKept)
-    // Until the check of its start ends, the gate of such a machine lets no caller pass.
-    const { config, comparison } = step.state
-    const hasCallers = comparison.replay.start === undefined || !config.machine?.commands
-    for (const { results } of hasCallers ? step.applied : [])
-      for (const { ok, index } of results as readonly Result[]) if (ok) reported.push(index)
-    this.#reported.set(id, isReplaced ? [] : reported)
     const start = this.#starts.get(id)
+    this.#noteSuccesses(id, start, step)
     if (start === undefined) return
+    const { comparison } = step.state
     this.#follow(start, step)
     this.#forgetUndone(id, start, comparison.replay.start?.isCopying === true)
     const { catchUp, snapshots, appliedIndex } = step.state
@@ -94,6 +92,20 @@ export class Replays {
     this.#forgetUndone(id, start, true)
     this.#spent.set(id, accepted)
     this.#starts.delete(id)
+  }
+
+  #noteSuccesses(id: NodeId, start: Start | undefined, { events, applied, state }: Step): void {
+    const reported = this.#reported.get(id) ?? []
+    const { last = 0, unchecked = [] } = start ?? {}
+    const isChecked = state.comparison.replay.start === undefined
+    // Until the check of its start ends, the gate of such a machine lets no caller pass.
+    const hasCallers = isChecked || !state.config.machine?.commands
+    for (const { results } of hasCallers ? applied : [])
+      for (const { ok, index } of results as readonly Result[])
+        if (ok) (index <= last ? unchecked : reported).push(index)
+    const isReplaced = events.some((it) => it.type === 'pieceRestored' && !it.isKept)
+    if (isChecked || isReplaced) reported.push(...unchecked.splice(0))
+    this.#reported.set(id, isReplaced ? [] : reported)
   }
 
   #follow(start: Start, { events }: Step): void {
