@@ -16,6 +16,7 @@ import type { MonoTypeOperatorFunction, SchedulerLike } from 'rxjs'
 import type { Index } from '../../lib/protocol/types.ts'
 import { declaredUses } from '../../lib/support/memoryUses.ts'
 import { count } from './count.ts'
+import type { Sizes } from './gauge.ts'
 import { MOSTLY } from './mark.ts'
 import type { Reading } from './memoryWatch.ts'
 import { sumOf } from './stateUses.ts'
@@ -24,9 +25,14 @@ import { sumOf } from './stateUses.ts'
 export interface Census {
   /** The objects that a snapshot encodes in one piece. Tables, and machines with `snapshot`, have small pieces. */
   readonly objects: number
+  /** The bytes of those objects. */
+  readonly objectBytes: number
   /** Counted only near the limit, and only as far as it shows whose memory this is. */
   readonly bytes: number | undefined
 }
+
+/** A census, and the moment at which it began. */
+export type Dated = Census & Pick<Reading, 'heap' | 'applied'>
 
 interface Counted {
   readonly machine: object
@@ -37,20 +43,34 @@ interface Counted {
 
 /** Below this share of the memory, every state has room for its snapshot. */
 const SAFE_SHARE = 1 / 3
+/** From this share on, a census at each doubling shows early what kind of state grows. */
+const FIRST_SHARE = 1 / 16
 /** A census holds until the memory has changed by this share. */
 const STEP = 1 / 100
 const SLICE_MS = 5
 /** The next census waits for so many times the work of the last. */
 const REST = 20
 
-/** To keep shared objects shared, the encoder notes each object of a piece in 28 bytes, and a shared one in 16 more. */
-const OBJECT_BYTES = 44
+/**
+ * To keep shared objects shared, the encoder notes each object of a piece in 28 bytes, and a shared one in 16 more. The heap
+ * needs a margin besides: many objects make collections slow, and V8 ends a process with slow ones from 80 % on.
+ */
+const OBJECT_BYTES: Sizes = { heap: 100, container: 44 }
 /** A shorter log frees too little to end the refusals. */
 const LEAST_LOG = 1 / 32
 
 /** The memory that a snapshot needs beside the state. */
-export const reserveOf = (census: Census | undefined): number =>
-  OBJECT_BYTES * (census?.objects ?? 0)
+export const reserveOf = (census: Pick<Census, 'objects'> | undefined, of: keyof Sizes): number =>
+  OBJECT_BYTES[of] * (census?.objects ?? 0)
+
+/**
+ * An import can multiply the objects of a state while they are counted. So all that the heap has gained since may be more of them.
+ * But a command makes an object no faster than a census counts one, so a few objects beside tables stay few until the next census.
+ */
+export function growthSince(census: Dated, heap: number, applied?: Index): number {
+  if (census.objects === 0 || census.applied === applied) return 0
+  return Math.min(2 * REST, Math.max(0, heap - census.heap) / census.objectBytes)
+}
 
 /** A log that takes more of the container than is left should give way to a snapshot. */
 export const logLimit = ({ kind, isHigh, size, room }: Reading): number | undefined =>
@@ -60,19 +80,23 @@ export const logLimit = ({ kind, isHigh, size, room }: Reading): number | undefi
 export function takeCensus(
   of: Counted,
   scheduler: SchedulerLike,
-  keep: (census: Census) => void,
+  keep: (census: Dated) => void,
 ): MonoTypeOperatorFunction<Reading> {
   let last = { used: 0, applied: -1, isNear: false, dueAt: 0 }
   const isNear = ({ isHigh, room }: Reading): boolean => isHigh || room <= 0
   const isDue = (reading: Reading): boolean => {
     if (of.applied() === undefined) return false
+    if (reading.uncounted > Math.max(STEP * reading.size, reading.room)) return true
     if (isNear(reading) && !last.isNear) return scheduler.now() >= last.dueAt
-    if (!isNear(reading) && reading.used + reading.reserve < SAFE_SHARE * reading.size) return false
-    const hasChanged = Math.abs(reading.used - last.used) >= STEP * reading.size
+    const { used, reserve, size } = reading
+    const isSafe = !isNear(reading) && used + reserve < SAFE_SHARE * size
+    const hasChanged = isSafe
+      ? used >= Math.max(FIRST_SHARE * size, 2 * last.used)
+      : Math.abs(used - last.used) >= STEP * size
     return hasChanged && of.applied() !== last.applied && scheduler.now() >= last.dueAt
   }
   const inSlices = (reading: Reading) => {
-    const [{ used, size }, applied] = [reading, of.applied()!]
+    const [{ used, size, heap }, applied] = [reading, of.applied()!]
     const steps = census(of.machine, of.state(), size, isNear(reading))
     let work = 0
     const slice = () => {
@@ -90,15 +114,13 @@ export function takeCensus(
       map(slice),
       takeWhile((result) => result === undefined, true),
       filter((result) => result !== undefined),
+      tap((result) => keep({ ...result, heap, applied })),
       // A proxy in the state has thrown.
       catchError(() => EMPTY),
     )
   }
   return connect((reading$) =>
-    merge(
-      reading$.pipe(filter(isDue), exhaustMap(inSlices), tap(keep), ignoreElements()),
-      reading$,
-    ),
+    merge(reading$.pipe(filter(isDue), exhaustMap(inSlices), ignoreElements()), reading$),
   )
 }
 
@@ -108,13 +130,14 @@ export function* census(
   size: number,
   isNear: boolean,
 ): Generator<void, Census> {
-  const { objects } = yield* count(wholeStates(machine, state), 2 * size, false)
-  if (!isNear) return { objects, bytes: undefined }
+  const whole = yield* count(wholeStates(machine, state), 2 * size, false)
+  const counted = { objects: whole.objects, objectBytes: whole.bytes }
+  if (!isNear) return { ...counted, bytes: undefined }
   const declared = declaredUses(machine, state)
   if (declared === undefined && mayHideData(machine, state))
-    return { objects, bytes: MOSTLY * size }
+    return { ...counted, bytes: MOSTLY * size }
   const { bytes } = declared ? sumOf(declared) : yield* count(state, MOSTLY * size, true)
-  return { objects, bytes }
+  return { ...counted, bytes }
 }
 
 interface Whole {

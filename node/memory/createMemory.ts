@@ -17,7 +17,7 @@ import type { State } from '../../lib/protocol/state.ts'
 import type { MemoryUsage } from '../../lib/types/toolTypes.ts'
 import type { MachineDriver } from '../machines/driver.ts'
 import type { Reporting } from '../notices/notices.ts'
-import { logLimit, reserveOf, takeCensus, type Census } from './census.ts'
+import { growthSince, logLimit, reserveOf, takeCensus, type Dated } from './census.ts'
 import { DataOfMachine } from './dataOfMachine.ts'
 import { fullLevel, gaugeOfProcess, processesOf, withContainer } from './gauge.ts'
 import { bytesBesideState, describeLargest, describeOwn, type Holdings } from './largest.ts'
@@ -67,7 +67,7 @@ export function createMemory(
   const { maxMemory } = data.ownLimit ?? {}
   const limited =
     gauge && maxMemory ? withContainer(gauge, maxMemory / fullLevel(gauge.limits.heap)) : gauge
-  let census: Census | undefined
+  let census: Dated | undefined
   const held = () =>
     census?.bytes === undefined ? undefined : census.bytes + bytesBesideState(holdings())
   const watch =
@@ -76,7 +76,8 @@ export function createMemory(
       applied,
       held,
       hasApplication: data.ownLimit === undefined,
-      reserve: () => reserveOf(census),
+      reserve: (of) => reserveOf(census, of),
+      growth: (heap) => (census ? growthSince(census, heap, applied()) : 0),
       canRefuse: (it) => data.canRefuse(it),
     })
   const isFull$ = new BehaviorSubject(false)

@@ -20,7 +20,9 @@ export interface Watched {
   /** The store has none. */
   readonly hasApplication: boolean
   /** The memory that a snapshot needs beside the state. */
-  reserve(): number
+  reserve(of: keyof Sizes): number
+  /** The share by which `reserve` may have grown since its count, now that the heap has this size. */
+  growth(heap: number): number
   /** Whether the gate could refuse the kind of data of which the state has these bytes. */
   canRefuse(bytes: number): boolean
 }
@@ -34,6 +36,9 @@ export interface Reading extends MemoryUsage {
   readonly perEntry: number
   /** What `limit` leaves for a snapshot. */
   readonly reserve: number
+  /** What the next count may add to `reserve`. It lowers `room`, but proves no server full. */
+  readonly uncounted: number
+  readonly heap: number
   /** The bytes that the cluster's data and the application's take together, up to `limit`. */
   readonly ofProgram: number
   /** The memory is high, and the cluster's data takes little of it. */
@@ -181,10 +186,12 @@ export class MemoryWatch {
     return this.#full.isPassed ? Math.max(1000, 4 * took) : Math.max(100, 3 * took)
   }
 
-  #shareOf({ heap, container }: Sizes): number {
-    const { limits } = this.gauge
-    const reserve = this.server.reserve()
-    return Math.max((heap + reserve) / limits.heap, (container + reserve) / limits.container)
+  #shareOf(sizes: Sizes): number {
+    return Math.max(this.#shareIn('heap', sizes), this.#shareIn('container', sizes))
+  }
+
+  #shareIn(of: keyof Sizes, sizes: Sizes): number {
+    return (sizes[of] + this.server.reserve(of)) / this.gauge.limits[of]
   }
 
   #emit(sizes: Usage, applied: Index, young = 0): Reading {
@@ -195,11 +202,12 @@ export class MemoryWatch {
 
   #reading(sizes: Usage, applied: Index, young = 0): Reading {
     const { limits } = this.gauge
-    const reserve = this.server.reserve()
-    const kind = (sizes.heap + reserve) / limits.heap >= this.#shareOf(sizes) ? 'heap' : 'container'
+    const kind = this.#shareIn('heap', sizes) >= this.#shareOf(sizes) ? 'heap' : 'container'
+    const reserve = this.server.reserve(kind)
     const limitOf = (of: keyof Sizes): number =>
-      Math.max(0, Math.round(this.#level * limits[of] - reserve))
+      Math.max(0, Math.round(this.#level * limits[of] - this.server.reserve(of)))
     const roomIn = (of: keyof Sizes): number => Math.floor(limitOf(of) - sizes[of])
+    const uncounted = Math.round(reserve * this.server.growth(sizes.heap))
     const isHigh = this.#high.isPassed || this.#full.isPassed
     return this.withOwner({
       kind,
@@ -208,10 +216,12 @@ export class MemoryWatch {
       size: limits[kind],
       isHigh,
       isFull: this.#full.isPassed,
-      room: Math.min(roomIn('heap') - young, roomIn('container')),
+      room: Math.min(roomIn('heap') - young, roomIn('container')) - uncounted,
       applied,
       perEntry: this.#perEntry,
       reserve,
+      uncounted,
+      heap: sizes.heap,
       ofProgram: Math.min(sizes[kind], limitOf(kind)) - (kind === 'heap' ? 0 : sizes.runtime),
     })
   }

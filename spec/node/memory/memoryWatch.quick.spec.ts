@@ -15,6 +15,7 @@ interface Moment {
   /** The node's own data. */
   readonly held?: number
   readonly reserve?: number
+  readonly growth?: number
   readonly applied?: number | undefined
 }
 
@@ -45,6 +46,7 @@ function watching(at: (second: number) => Moment, canRefuse = true) {
     held: () => (now().held ?? 0) * MIB,
     hasApplication: true,
     reserve: () => (now().reserve ?? 0) * MIB,
+    growth: () => now().growth ?? 0,
     canRefuse: () => canRefuse,
   })
   const readings: (Reading & { readonly second: number })[] = []
@@ -153,6 +155,12 @@ it('the room for a snapshot lowers the limit, and does not count as used', async
   const { watch, pass } = watching(() => ({ alive: 60, reserve: 35, held: 50 }))
   await pass(1)
   expect(watch.latest).toMatchObject({ used: 60 * MIB, limit: 55 * MIB, isFull: true })
+})
+
+it('objects that may have come since the count lower the room, and make no server full', async () => {
+  const { watch, pass } = watching(() => ({ alive: 60, reserve: 20, growth: 1, held: 50 }))
+  await pass(20)
+  expect(watch.latest).toMatchObject({ limit: 70 * MIB, room: -10 * MIB, isFull: false })
 })
 
 it.each<[string, Moment, boolean]>([

@@ -18,6 +18,6 @@ it.each<Kind>(['an array', 'a Map', 'a Set'])(
     const taken = JSON.parse(child.stdout) as number[]
     // The search for what a snapshot would lose, and the encoder.
     expect(taken.length).toBeGreaterThanOrEqual(2)
-    expect(Math.max(...taken)).toBeLessThan(reserveOf({ objects: OBJECTS, bytes: undefined }))
+    expect(Math.max(...taken)).toBeLessThan(reserveOf({ objects: OBJECTS }, 'container'))
   },
 )
