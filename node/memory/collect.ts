@@ -6,6 +6,8 @@ import type { Millis } from '../../lib/protocol/types.ts'
 export interface Generations {
   /** New objects. */
   readonly young: number
+  /** What the young generation takes before V8 empties it. */
+  readonly capacity: number
   /** What the old generation can still take. */
   readonly room: number
   /** A whole young generation would not fit, so V8 makes a full collection whenever that fills. */

@@ -3,13 +3,16 @@ import type { Collector } from './collect.ts'
 
 export const collectorOfProcess = (limit: number): Collector => ({
   read() {
-    let [young, unused, room] = [0, 0, limit]
+    let [young, unused, capacity, room] = [0, 0, 0, limit]
     for (const space of process.getBuiltinModule('node:v8').getHeapSpaceStatistics()) {
-      if (space.space_name === 'new_space') unused = space.space_available_size
+      if (space.space_name === 'new_space') {
+        unused = space.space_available_size
+        capacity = unused + space.space_used_size
+      }
       if (space.space_name.startsWith('new_')) young += space.space_used_size
       else room -= space.space_size
     }
-    return { young, room, isTight: young + unused > room }
+    return { young, capacity, room, isTight: young + unused > room }
   },
   next,
   finish,

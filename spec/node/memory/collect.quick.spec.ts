@@ -22,6 +22,7 @@ it.each<[string, (ms: number) => boolean, (ms: number) => number, string]>([
     read: () => ({
       isTight: isTight(Date.now()),
       young: youngMiB(Date.now()) * 2 ** 20,
+      capacity: 16 * 2 ** 20,
       room: 9 * 2 ** 20,
     }),
     next(when) {

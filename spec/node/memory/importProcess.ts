@@ -1,4 +1,4 @@
-// Imports rows into a plain array as fast as it can, and prints how that ends.
+// Imports rows into a plain array as fast as it can, until it is refused or has enough, and takes a snapshot.
 import { defineMachine, raft } from 'rxraft'
 import { file } from 'rxraft/storage/file'
 
@@ -6,15 +6,17 @@ const ROWS = {
   'one field': (id: number) => ({ id }),
   'three fields': (id: number) => ({ id, email: `c${id}@example.com`, price: id / 4 }),
   'a short text': (id: number) => ({ id, text: Buffer.alloc(130, 'a').toString() }),
+  'a fraction': (id: number) => id + 0.5,
 }
 
 export type Kind = keyof typeof ROWS
 
 const [kind, directory] = [process.argv[2] as Kind, process.argv[3]!]
-const PAGE = 500
+const enough = Number(process.argv[4] ?? Infinity)
+const PAGE = kind === 'a fraction' ? 20_000 : 500
 
 const machine = defineMachine({
-  initial: [] as readonly object[][],
+  initial: [] as readonly unknown[][],
   commands: {
     add: {
       grows: true,
@@ -29,11 +31,14 @@ const machine = defineMachine({
 const node = raft({ id: 'a', machine, storage: file(directory), proposeTimeout: 60_000 })
 node.connect()
 
-let rows = 0
+await node.ready()
+
+let [rows, code]: [number, string?] = [0]
 try {
-  for (; ; rows += PAGE) await node.apply({ type: 'add', from: rows })
+  for (; rows < enough; rows += PAGE) await node.apply({ type: 'add', from: rows })
 } catch (error) {
-  await node.promises.snapshot()
-  console.log(JSON.stringify({ rows, code: (error as { code?: string }).code }))
+  code = (error as { code: string }).code
 }
+if (rows > 0) await node.promises.snapshot()
+console.log(JSON.stringify({ rows, code }))
 await node.stop()

@@ -5,6 +5,13 @@ import { newDirectory } from '../../extensions/replica/support.ts'
 import { forTest } from '../../support/forTest.ts'
 import type { Kind } from './importProcess.ts'
 
+async function run(flags: readonly string[], kind: Kind, ...args: string[]): Promise<string> {
+  const program = compile('spec/node/memory/importProcess.ts', { rxraft: 'sources' })
+  const child = forTest(startNode([...flags, program, kind, ...args]))
+  expect(await child.exited, child.output()).toMatchObject({ code: 0 })
+  return child.stdout
+}
+
 // The least rows are nine tenths of what release 0.8 accepts.
 it.for<[Kind, number, number]>([
   ['one field', 128, 700_000],
@@ -15,12 +22,16 @@ it.for<[Kind, number, number]>([
   'an import of rows with %s into a heap of %i MiB is refused, and its snapshot fits',
   { timeout: 300_000 },
   async ([kind, heap, least]) => {
-    const program = compile('spec/node/memory/importProcess.ts', { rxraft: 'sources' })
-    const flag = `--max-old-space-size=${heap}`
-    const child = forTest(startNode([flag, program, kind, newDirectory()]))
-    expect(await child.exited, child.output()).toMatchObject({ code: 0 })
-    const { rows, code } = JSON.parse(child.stdout) as { rows: number; code: string }
+    const output = await run([`--max-old-space-size=${heap}`], kind, newDirectory())
+    const { rows, code } = JSON.parse(output) as { rows: number; code: string }
     expect(code).toBe('no-space')
     expect(rows).toBeGreaterThan(least)
   },
 )
+
+it('a restore of one piece into 88 % of the heap shrinks the young generation', async () => {
+  const directory = newDirectory()
+  await run(['--max-old-space-size=512'], 'a fraction', directory, '13200000')
+  const trace = await run(['--max-old-space-size=128', '--trace-gc'], 'a fraction', directory, '0')
+  expect(trace).toContain('low memory notification')
+}, 300_000)
