@@ -7,6 +7,7 @@ import { send, update, type Turn } from '../turn.ts'
 import { allows } from '../additions/levels/levels.ts'
 import type { Finding, Peer } from './state/comparison.ts'
 import { firstOther } from './state/manifest.ts'
+import { isUnchecked } from './state/replay.ts'
 import type { Millis, NodeId } from '../types.ts'
 
 /**
@@ -66,6 +67,8 @@ function compare(
   const { from, value } = expected
   if (own.value === value && !state.comparison.isAlert) return turn
   if (state.config.compares !== true) throw new Diverged(own.index, own.value, value, from)
+  // The check of the start compares, and also learns whether the leader has components.
+  if (isUnchecked(state.comparison.replay)) return turn
   // The message has no components. The answer to a question brings them.
   const other = { index: own.index, value }
   const fingerprints = compareFingerprints(peerOf(state, from), [own], other, at)

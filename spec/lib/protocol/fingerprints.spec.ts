@@ -112,6 +112,22 @@ describe('a follower', () => {
     expect(() => server.receive('b', claim(2, 'other', 1))).not.toThrow()
   })
 
+  it.each([
+    ['finds no conflict while its start is checked', { isNew: false, isEmpty: false }, undefined],
+    ['finds a conflict after that', undefined, 2],
+  ])('that compares with all voters %s', (_, start, index) => {
+    const server = led()
+    apply(server, 2, [2, 'own'])
+    const { config, comparison } = server.state
+    server.state = {
+      ...server.state,
+      config: { ...config, compares: true },
+      comparison: { ...comparison, replay: { ...comparison.replay, start } },
+    }
+    server.receive('b', claim(2, 'other'))
+    expect(server.state.comparison.peers.get('b')?.fingerprints.conflict?.index).toBe(index)
+  })
+
   it('without a state, such as a witness, does not compare', () => {
     const server = led()
     const members = { ...server.state.members, witnesses: ['a'] }
