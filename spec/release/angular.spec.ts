@@ -15,7 +15,9 @@ import { packed } from '../support/packed.ts'
 import { removeDirectory } from '../support/removeDirectory.ts'
 
 const ALL = [1, 2, 3]
-const ENV: NodeJS.ProcessEnv = {
+
+/** Read at each use, because the variable that gives children the spec's `Date.now()` is set after this file loads. */
+const environment = (): NodeJS.ProcessEnv => ({
   ...process.env,
   NODE_ENV: undefined,
   NODE_EXTRA_CA_CERTS: process.env['REGISTRY_CA_CERTS'],
@@ -24,7 +26,7 @@ const ENV: NodeJS.ProcessEnv = {
   TOKEN_SECONDS: '8',
   npm_config_prefer_offline: 'true',
   npm_config_audit: 'false',
-}
+})
 
 const open = useBrowser()
 const cwd = mkdtempSync(join(tmpdir(), 'rxraft-angular-'))
@@ -34,7 +36,7 @@ const relocated = (text: string) =>
   text.replace(/(300|770)([0-3])/g, (_, kind, n) => `${ports[+n + (kind === '770' ? 3 : 0)]}`)
 const blockOf = (mark: string) =>
   blocksOf('examples/nest/README.md').find(({ marks }) => marks.includes(mark))!.code
-const shell = (script: string) => execute('bash', ['-ec', script], { cwd, env: ENV })
+const shell = (script: string) => execute('bash', ['-ec', script], { cwd, env: environment() })
 const read = (file: string) => readFileSync(join(cwd, file), 'utf8')
 let built: { stdout: string; stderr: string }
 
