@@ -59,6 +59,8 @@ export class SimulatedCluster {
   readonly servers: readonly SimulatedServer[]
   /** Servers whose disks were erased. */
   readonly wiped = new Set<NodeId>()
+  /** Servers that wait for a copy of another's database. */
+  readonly withoutDatabase = new Set<NodeId>()
   readonly #byId: ReadonlyMap<NodeId, SimulatedServer>
   /** An initial member that waits until the others have formed a cluster. */
   #lateServer: SimulatedServer | undefined
@@ -159,7 +161,7 @@ export class SimulatedCluster {
     const isSound = (id: NodeId): boolean => {
       const disk = this.server(id)?.disk
       if (id === broken || id === this.#lateServer?.id || this.wiped.has(id)) return false
-      if (disk?.isCorrupt !== false) return false
+      if (disk?.isCorrupt !== false || this.withoutDatabase.has(id)) return false
       return !this.membership.isForeign(disk.image.identity)
     }
     return this.membership.survives(isSound, this.witnesses, change)

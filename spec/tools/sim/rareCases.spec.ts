@@ -171,3 +171,28 @@ it.each([
   const { nodes, seconds, simulate } = profiles.application
   expect(simulate({ seed, nodes, duration: 1_000 * seconds }).violations).toEqual([])
 })
+
+it('no database is lost while a corrupt disk has the only other copy', async () => {
+  const { nodes, seconds, simulate } = profiles.everything
+  const { violations } = await simulate({ seed: 216_434_713, nodes, duration: 1_000 * seconds })
+  expect(violations).toEqual([])
+})
+
+it('no disk may break until a lost database is back', async () => {
+  const preset: Preset = { ...CALM, features: ['strikes'], rules: { isDurable: true } }
+  const mayBreak: boolean[] = []
+  // The operator deletes a database in a third of the runs.
+  for (let seed = 1; seed <= 30 && mayBreak.length === 0; seed++)
+    await simulateScript({ seed, nodes: 3, duration: 2_000, faults: [] }, preset, (run) => {
+      const { application, cluster, end } = run.stage
+      const ask = () => void mayBreak.push(cluster.survives({ broken: 'b' }))
+      const lose = application.loseDatabase.bind(application)
+      application.loseDatabase = (id) => {
+        lose(id)
+        ask()
+        cluster.clock.at(end, ask)
+      }
+      run.operator.restart('a')
+    })
+  expect(mayBreak).toEqual([false, true])
+})

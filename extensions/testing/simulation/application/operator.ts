@@ -1,4 +1,5 @@
 import { noop } from 'rxjs'
+import { canAnswer } from '../../../../lib/protocol/additions/health/readiness.ts'
 import { MachineFailed, UnknownVersion } from '../../../../lib/protocol/errors.ts'
 import { LATEST_LEVEL } from '../../../../lib/protocol/additions/levels/levels.ts'
 import { fullMembers } from '../../../../lib/protocol/members.ts'
@@ -46,6 +47,10 @@ export class Operator {
           release,
           ids.filter((id) => fullMembers(state.members).includes(id)),
         )
+    })
+    stage.step$.subscribe(({ id, step: { state } }) => {
+      const { withoutDatabase } = stage.cluster
+      if (withoutDatabase.has(id) && canAnswer(state)) withoutDatabase.delete(id)
     })
     stage.stopped$.subscribe(({ id, error }) => {
       if (error instanceof UnknownVersion) this.#onOldCode(id, error)
@@ -178,11 +183,18 @@ export class Operator {
     const server = stage.cluster.server(id)!
     stage.count('restart')
     server.crash(stage.chance.pick([0, 1, stage.chance.next()]))
-    if (this.#mayLoseDatabase && stage.hasFaults && this.#steadyVoters.length > 2) {
+    if (this.#mayLoseDatabase && stage.hasFaults && this.#canSpareDatabase()) {
       this.#mayLoseDatabase = false
+      stage.cluster.withoutDatabase.add(id)
       this.#loseDatabase(id)
     }
     server.start()
+  }
+
+  /** A corrupt disk may have had the only other copy of what the logs have dropped. */
+  #canSpareDatabase(): boolean {
+    const { started } = this.stage.cluster
+    return this.#steadyVoters.length > 2 && !started.some(({ disk }) => disk.isCorrupt)
   }
 
   #loseDatabase(id: NodeId): void {
