@@ -35,9 +35,13 @@ const serving = (handle: string): string => `
 
 const PLAIN_SERVER = `import { handle } from './handler.ts'\n${serving('handle')}`
 
+// Vite drops a change within 50 ms of another, so without this it can keep a file that a save had only truncated.
+const WATCH = '{ awaitWriteFinish: { stabilityThreshold: 100, pollInterval: 10 } }'
+
 const viteServer = (load: string): string => `
   import { createServer as createVite } from 'vite'
-  const vite = await createVite({ appType: 'custom', server: { middlewareMode: true, ws: false } })
+  const server = { middlewareMode: true, ws: false, watch: ${WATCH} }
+  const vite = await createVite({ appType: 'custom', server })
   ${serving(`(await ${load}('/handler.ts')).handle`)}`
 
 describe('an edit keeps the state, or names the command that it would lose', () => {
