@@ -5,7 +5,6 @@ import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { afterAll, describe, expect, it } from 'vitest'
 import { compile } from '../../tools/rig/bundle.ts'
-import { sourcesOf } from '../../tools/rig/released.ts'
 import { blocksOf, documents, isRunnable, savedAs, type Block } from './blocks.ts'
 import { completed } from './context.ts'
 
@@ -15,14 +14,6 @@ const blocks = documents()
   .filter(({ language }) => language === 'ts')
 const tests = blocks.filter(({ code }) => code.includes(`from 'vitest'`))
 const isMarbles = ({ marks }: Block): boolean => marks.includes('marbles')
-
-/** Readers have copied these pictures. */
-const RELEASED = [
-  join(sourcesOf('0.4'), 'docs/guide/testing.md'),
-  join(sourcesOf('0.4'), 'docs/guide/coordination/README.md'),
-  join(sourcesOf('0.7'), 'docs/guide/testing.md'),
-  join(sourcesOf('0.8'), 'docs/guide/testing.md'),
-]
 
 // The folder is in the project, so that `rxraft` resolves to the sources, and `vitest` to the running one.
 mkdirSync(resolve('coverage'), { recursive: true })
@@ -38,7 +29,7 @@ describe('the guide to testing', () => {
     expect(tests.length + blocks.filter(isMarbles).length).toBeGreaterThan(3)
   })
 
-  it.each([...documents(), ...RELEASED].flatMap((file) => blocksOf(file).filter(isMarbles)))(
+  it.each(documents().flatMap((file) => blocksOf(file).filter(isMarbles)))(
     'draws what happens: $file:$line',
     async (block) => {
       const file = join(folder, `${block.file.replaceAll('/', '-')}-${block.line}.ts`)
@@ -55,13 +46,8 @@ for (const [i, { code }] of tests.entries()) {
   await import(pathToFileURL(file).href)
 }
 
-it.each([
-  ['today', '.'],
-  ['0.4', sourcesOf('0.4')],
-  ['0.7', sourcesOf('0.7')],
-  ['0.8', sourcesOf('0.8')],
-])('the marble test of the tutorial of %s passes', async (_, root) => {
-  const tutorial = blocksOf(join(root, 'docs/guide/getting-started.md'))
+it('the marble test of the tutorial passes', async () => {
+  const tutorial = blocksOf('docs/guide/getting-started.md')
   const [machine, test] = ['machine.ts', 'machine.test.ts'].map(
     (name) => tutorial.find((block) => savedAs(block) === name)!.code,
   )

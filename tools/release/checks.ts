@@ -5,7 +5,6 @@ import { isSpec } from './reach.ts'
 const GROUPS = Object.entries({
   'stream-sweep': /^spec\/sweep\/.*\.release\.spec\.ts$/,
   'deploy-sweep': /^spec\/deploys\/.*\.release\.spec\.ts$/,
-  'own-specs': /^spec\/release\/ownSpecs\.alone\.spec\.ts$/,
   alone: /^spec\/release\/.*\.alone\.spec\.ts$/,
   installs: /^spec\/release\//,
   processes: /\.release\.spec\.ts$/,
