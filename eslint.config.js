@@ -49,7 +49,7 @@ export default tseslint.config(
     },
   },
   {
-    files: ['{lib,operators,node,adapters,extensions,kv}/**/*.ts'],
+    files: ['{lib,operators,node,adapters,extensions,kv,cli}/**/*.ts'],
     rules: {
       'max-lines-per-function': ['warn', { max: 70, skipBlankLines: true, skipComments: true }],
     },

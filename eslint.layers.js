@@ -80,6 +80,8 @@ const NODE = [
   ['notices/'],
 ]
 
+const PROGRAM = ['*', './cli/*', './kv/*', './extensions/admin/*']
+
 /** Pure functions must not use these. */
 const IMPURE = [
   ...['Date', 'Math.random', 'performance', 'console', 'process', 'Buffer', 'crypto', 'globalThis'],
@@ -303,11 +305,12 @@ export const layers = [
     files: ['tools/playground/*/*.{ts,tsx}'],
   },
   imports(['tools/playground/build.ts'], ['*', './tools/build/*']),
-  imports(['kv/cli/'], ['*', './kv/*', './extensions/admin/*']),
-  imports(
-    ['kv/cli/directory/'],
-    ['*', './kv/*', './extensions/admin/*', './extensions/archive/*', './adapters/disk/*'],
-  ),
+  // The store's commands use the helpers of the program, and only `cli/program.ts` knows those commands.
+  imports(['cli/'], PROGRAM, { refuse: ['./kv/cli/*'] }),
+  imports(['cli/directory/'], [...PROGRAM, './extensions/archive/*', './adapters/disk/*'], {
+    refuse: ['./kv/cli/*'],
+  }),
+  imports(['kv/cli/', 'cli/program.ts'], PROGRAM),
 
   without(
     [

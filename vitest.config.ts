@@ -125,7 +125,7 @@ export default defineConfig({
     // Many specs provoke warnings on purpose.
     silent: 'passed-only',
     coverage: {
-      include: ['{lib,operators,node,adapters,extensions,kv}/**/*.ts'],
+      include: ['{lib,operators,node,adapters,extensions,kv,cli}/**/*.ts'],
       exclude: ['spec/**', '{extensions/admin,kv}/ui/**', 'kv/deploy/**'],
       reporter: ['text-summary', 'html', 'lcovonly'],
       // Vitest empties this folder, and the one above has the results of the tests.

@@ -9,6 +9,7 @@ export const FOLDERS = [
   'adapters',
   'extensions',
   'kv',
+  'cli',
   'tools',
   'examples',
   'spec',

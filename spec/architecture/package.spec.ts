@@ -60,7 +60,7 @@ describe('the package', () => {
   it.each(entryPoints)('resolves $name to the same source in tsconfig.json', ({ name, entry }) => {
     const read = ts.readConfigFile('tsconfig.json', (file) => ts.sys.readFile(file))
     const { options } = ts.parseJsonConfigFileContent(read.config, ts.sys, resolve('.'))
-    const found = ts.resolveModuleName(name, 'kv/cli/index.ts', options, ts.sys).resolvedModule
+    const found = ts.resolveModuleName(name, 'cli/index.ts', options, ts.sys).resolvedModule
     expect(ts.sys.resolvePath(found!.resolvedFileName)).toBe(ts.sys.resolvePath(LIBRARY[entry]!))
   })
 

@@ -38,7 +38,16 @@ it('every link in the docs leads to a file that exists, and to a heading in it',
 })
 
 it('every page that a message, a comment or a deployment file names exists, with its heading', () => {
-  const broken = ['lib', 'operators', 'node', 'adapters', 'extensions', 'kv', 'examples/recipes']
+  const broken = [
+    'lib',
+    'operators',
+    'node',
+    'adapters',
+    'extensions',
+    'kv',
+    'cli',
+    'examples/recipes',
+  ]
     .flatMap((folder) =>
       readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((it) => `${folder}/${it}`),
     )

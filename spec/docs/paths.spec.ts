@@ -3,7 +3,8 @@ import { expect, it } from 'vitest'
 import { documents } from './blocks.ts'
 
 /** Paths of sources and folders in the repository. */
-const PATH = /^(?:[\w./-]+\.ts|(?:lib|operators|node|adapters|extensions|kv|tools|spec)\/[\w./-]*)$/
+const PATH =
+  /^(?:[\w./-]+\.ts|(?:lib|operators|node|adapters|extensions|kv|cli|tools|spec)\/[\w./-]*)$/
 
 /** Returns the files and folders between backticks in a Markdown file. */
 const pathsIn = (file: string): string[] =>

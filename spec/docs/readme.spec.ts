@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { processIo } from '../../kv/cli/io.ts'
-import { run as program } from '../../kv/cli/program.ts'
+import { processIo } from '../../cli/io.ts'
+import { run as program } from '../../cli/program.ts'
 import {
   blocksOf,
   commandsOf,

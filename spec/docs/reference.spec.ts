@@ -42,7 +42,7 @@ const page = (name: string): string =>
   readFileSync(new URL(`../../docs/reference/${name}`, import.meta.url), 'utf8')
 
 /** All sources of the key-value store, as one text. */
-const kv = ['extensions/admin', 'kv']
+const kv = ['extensions/admin', 'kv', 'cli']
   .flatMap((folder) =>
     readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((file) => `${folder}/${file}`),
   )

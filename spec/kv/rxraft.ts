@@ -1,4 +1,4 @@
-import { run } from '../../kv/cli/program.ts'
+import { run } from '../../cli/program.ts'
 import { start, type Running } from './support.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
 

@@ -47,7 +47,8 @@ export const BROWSER: Readonly<Record<string, string>> = {
   'client/browser': 'adapters/client/browser.ts',
 }
 
-export const PROGRAM: Readonly<Record<string, string>> = { 'kv/cli': 'kv/cli/index.ts' }
+/** The program is built into the store's folder, because it serves the store's dashboard from there. */
+export const PROGRAM: Readonly<Record<string, string>> = { 'kv/cli': 'cli/index.ts' }
 
 /** The dashboards: that of an application, and that of the store with its page for keys. Each has a folder in `dist`, and one with its sources. */
 export const PAGES = { 'admin/ui': 'extensions/admin/ui', 'kv/ui': 'kv/ui' } as const

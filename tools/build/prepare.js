@@ -4,7 +4,7 @@ import { execFileSync, execSync } from 'node:child_process'
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { copyDependencies, unlinkGlobal } from './unlinkGlobal.js'
 
-const SOURCES = ['lib', 'operators', 'node', 'adapters', 'extensions', 'kv', 'tools/build']
+const SOURCES = ['lib', 'operators', 'node', 'adapters', 'extensions', 'kv', 'cli', 'tools/build']
 const SETTINGS = ['package.json', 'tsconfig.json', 'tsup.config.ts']
 
 // Standard output belongs to `npm pack --json`: print to standard error.

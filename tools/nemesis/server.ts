@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { EXIT_REMOVED } from '../../kv/cli/io.ts'
+import { EXIT_REMOVED } from '../../cli/io.ts'
 import { Child } from '../rig/child.ts'
 import { inside, type Site } from './network.ts'
 import type { ProcessFaults } from './processFaults.ts'

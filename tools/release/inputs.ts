@@ -1,7 +1,8 @@
 import { isSpec, Reach } from './reach.ts'
 import { hashOf, type Tree } from './tree.ts'
 
-const PRODUCT = /^(lib|operators|node|adapters|extensions|kv|tools\/build)\/|^(package|ts)[^/]*$/
+const PRODUCT =
+  /^(lib|operators|node|adapters|extensions|kv|cli|tools\/build)\/|^(package|ts)[^/]*$/
 
 /** Hashes what each kind of check can read. A file counts unless a rule here leaves it out. */
 export class Inputs {

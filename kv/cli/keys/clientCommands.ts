@@ -7,13 +7,13 @@ import {
   print,
   integerOption,
   type ClientCommandOptions,
-} from '../cliClient.ts'
+} from '../../../cli/cliClient.ts'
 import {
   HttpError,
   jsonIn,
   type HttpResponse,
 } from '../../../extensions/admin/httpClient/httpRequest.ts'
-import { EXIT_FAILED, type Io } from '../io.ts'
+import { EXIT_FAILED, type Io } from '../../../cli/io.ts'
 import { printable, printableJson, shellWord } from '../../../extensions/admin/printable.ts'
 import { leaderAmong, clusterStatus } from '../../../extensions/admin/httpClient/clusterStatus.ts'
 import { hashOfValue } from '../../http/valueCondition.ts'

@@ -2,7 +2,7 @@ import { Agent } from 'node:http'
 import { Agent as SecureAgent } from 'node:https'
 import type { Command } from 'commander'
 import { messageOf } from 'rxraft'
-import type { Write } from '../directory/files.ts'
+import type { Write } from '../../../cli/directory/files.ts'
 import { readKeyLines, type KeyLine } from './jsonLines.ts'
 import {
   HttpError,
@@ -10,10 +10,10 @@ import {
   type HttpRequest,
 } from '../../../extensions/admin/httpClient/httpRequest.ts'
 import { requestWithRetry } from '../../../extensions/admin/httpClient/requestWithRetry.ts'
-import { clientCommand, print, request, type ClientCommandOptions } from '../cliClient.ts'
-import type { Io } from '../io.ts'
+import { clientCommand, print, request, type ClientCommandOptions } from '../../../cli/cliClient.ts'
+import type { Io } from '../../../cli/io.ts'
 import { printableJson } from '../../../extensions/admin/printable.ts'
-import { besides, formatKeys, progressPrinter, readFrom, writeTo } from '../streams.ts'
+import { besides, formatKeys, progressPrinter, readFrom, writeTo } from '../../../cli/streams.ts'
 
 interface ExportFlags extends ClientCommandOptions {
   readonly prefix?: string

@@ -3,8 +3,8 @@ import { ConfigError } from 'rxraft'
 import { encrypted } from 'rxraft/archive'
 import { formatConfigError } from '../../flags.ts'
 import type { ServeOptions } from '../../serveOptions.ts'
-import { parseDuration, parseWith, repeatable } from '../optionParsers.ts'
-import { targetAt } from '../targets.ts'
+import { parseDuration, parseWith, repeatable } from '../../../cli/optionParsers.ts'
+import { targetAt } from '../../../cli/targets.ts'
 import type { Fail } from './serveSecurity.ts'
 
 export interface ArchiveFlags {

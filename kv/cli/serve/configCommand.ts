@@ -3,7 +3,7 @@ import type { Setting } from '../../serveOptions.ts'
 import { addConfiguration } from './configuration.ts'
 import { findDoubts, findObstacle } from './configuration/obstacles.ts'
 import { withOrigin } from './configuration/readSettings.ts'
-import type { Io } from '../io.ts'
+import type { Io } from '../../../cli/io.ts'
 import { printable, printableJson } from '../../../extensions/admin/printable.ts'
 
 export function addConfigCommand(program: Command, io: Io): void {

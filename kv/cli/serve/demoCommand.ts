@@ -1,8 +1,8 @@
 import type { Command } from 'commander'
 import { filter, fromEvent, lastValueFrom, merge, takeUntil, tap } from 'rxjs'
 import { demoLog, startAll, stopAll } from './demo.ts'
-import type { Io } from '../io.ts'
-import { stopSignal$ } from '../signals.ts'
+import type { Io } from '../../../cli/io.ts'
+import { stopSignal$ } from '../../../cli/signals.ts'
 
 export function addDemoCommand(program: Command, io: Io, file: string): void {
   program

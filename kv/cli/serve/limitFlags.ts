@@ -1,6 +1,6 @@
 import { Option } from 'commander'
 import type { ServeOptions } from '../../serveOptions.ts'
-import { parseWith } from '../optionParsers.ts'
+import { parseWith } from '../../../cli/optionParsers.ts'
 import { LIBRARY_DEFAULTS } from './libraryDefaults.ts'
 
 export type LimitFlags = Pick<ServeOptions, 'maxMemory' | 'maxDisk' | 'keepSegments'>

@@ -5,7 +5,7 @@ import {
   type MemberAddresses,
 } from '../../../extensions/admin/addresses.ts'
 import type { ServeOptions } from '../../serveOptions.ts'
-import { parseInteger, parseWith, repeatableList } from '../optionParsers.ts'
+import { parseInteger, parseWith, repeatableList } from '../../../cli/optionParsers.ts'
 import { LIBRARY_DEFAULTS } from './libraryDefaults.ts'
 import { checkScheme, type Fail, type SecurityFlags } from './serveSecurity.ts'
 

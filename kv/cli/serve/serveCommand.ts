@@ -3,11 +3,11 @@ import { fromEvent, merge, ReplaySubject } from 'rxjs'
 import { logLine } from '../../../extensions/admin/monitoring/logLine.ts'
 import { serve } from '../../serve.ts'
 import { addConfiguration } from './configuration.ts'
-import { withoutLinks } from '../directory/withoutLinks.ts'
-import type { Io } from '../io.ts'
+import { withoutLinks } from '../../../cli/directory/withoutLinks.ts'
+import type { Io } from '../../../cli/io.ts'
 import { createLogger } from './logger.ts'
-import { reportError } from '../reportError.ts'
-import { stopSignal$ } from '../signals.ts'
+import { reportError } from '../../../cli/reportError.ts'
+import { stopSignal$ } from '../../../cli/signals.ts'
 
 const SOURCES = `
 Each option can also be a variable (RXRAFT_MAX_VALUE) or a key of the --config file (max-value).

@@ -3,11 +3,17 @@ import { messageOf } from 'rxraft'
 import { AccessFile } from '../../access/accessFile.ts'
 import type { TlsFiles } from '../../../extensions/admin/http/httpServer.ts'
 import { certificateFiles } from '../../access/certificateFiles.ts'
-import { readToken, tokenFromEnvironment } from '../credentialFlags.ts'
+import { readToken, tokenFromEnvironment } from '../../../cli/credentialFlags.ts'
 import { readSecret, type SecretOption } from './secretFiles.ts'
 import type { SecurityOptions } from '../../access/securityOptions.ts'
 import type { MemberAddresses } from '../../../extensions/admin/addresses.ts'
-import { repeatable, parseHost, parseOrigin, parseSubnet, parseWith } from '../optionParsers.ts'
+import {
+  repeatable,
+  parseHost,
+  parseOrigin,
+  parseSubnet,
+  parseWith,
+} from '../../../cli/optionParsers.ts'
 
 /** Flags that say who may connect to a server. */
 export interface SecurityFlags {

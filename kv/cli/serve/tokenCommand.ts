@@ -1,6 +1,6 @@
 import { Option, type Command } from 'commander'
-import { parseWith } from '../optionParsers.ts'
-import type { Io } from '../io.ts'
+import { parseWith } from '../../../cli/optionParsers.ts'
+import type { Io } from '../../../cli/io.ts'
 import { formatEntry, parseRole } from '../../../extensions/admin/access/accessList.ts'
 import { appendLine } from '../../access/files.ts'
 import type { Role } from '../../../extensions/admin/access/rights.ts'

@@ -12,7 +12,7 @@ import { fileSystemOn } from '../../../adapters/disk/fileSystem.ts'
 import { replaceFile } from '../../../adapters/disk/publish.ts'
 import { writeReplaced } from '../../../adapters/storage/replacedStates.ts'
 import { appendLine } from '../../../kv/access/files.ts'
-import { replaceFile as replaceOutput } from '../../../kv/cli/directory/files.ts'
+import { replaceFile as replaceOutput } from '../../../cli/directory/files.ts'
 import { writeMembershipMarker } from '../../../kv/serve/membership/membershipMarker.ts'
 import { temporaryDirectories } from '../storage/directories.ts'
 import { systemError } from '../storage/faulty.ts'
@@ -150,8 +150,9 @@ it('a server says why it cannot note that it is a member', async () => {
 it('the product calls no function of Node.js that repeats a write without progress', () => {
   const REPEATS =
     /\b((write|append|copy)FileSync|appendFile|cpSync|createWriteStream)\(|\.(write|copy)File\(|import \{[^}]*\b(writeFile|copyFile|cp)\b[^}]*\} from 'node:fs/
-  const sources = ['lib', 'operators', 'node', 'adapters', 'extensions', 'kv'].flatMap((folder) =>
-    fs.readdirSync(folder, { recursive: true }).map((name) => join(folder, String(name))),
+  const sources = ['lib', 'operators', 'node', 'adapters', 'extensions', 'kv', 'cli'].flatMap(
+    (folder) =>
+      fs.readdirSync(folder, { recursive: true }).map((name) => join(folder, String(name))),
   )
   const calls = (path: string) =>
     path.endsWith('.ts') && REPEATS.test(fs.readFileSync(path, 'utf8'))

@@ -4,7 +4,7 @@ import { file, lockDirectory, SharedDirectory } from 'rxraft/storage/file'
 import { lmdb } from 'rxraft/storage/lmdb'
 import { expect, it } from 'vitest'
 import { reopen } from '../../../extensions/testing/laws/storage/run.ts'
-import { fillDirectory } from '../../../kv/cli/directory/restore.ts'
+import { fillDirectory } from '../../../cli/directory/restore.ts'
 import { newDirectory } from '../../extensions/replica/support.ts'
 import { opened } from '../machine/support.ts'
 

@@ -79,6 +79,7 @@ export function allKeys(): Key[] {
     'extensions/replica',
     'extensions/admin',
     'kv',
+    'cli',
   ]
     .flatMap((folder) =>
       readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((it) => `${folder}/${it}`),

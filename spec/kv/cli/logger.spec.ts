@@ -49,6 +49,7 @@ it('the table of levels has each code that a source reports', () => {
     'extensions/replica',
     'extensions/admin',
     'kv',
+    'cli',
   ].flatMap((folder) =>
     readdirSync(folder, { recursive: true, encoding: 'utf8' })
       .filter((file) => file.endsWith('.ts'))

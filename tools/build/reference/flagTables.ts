@@ -1,6 +1,6 @@
 import type { Command, Option } from 'commander'
-import { processIo } from '../../../kv/cli/io.ts'
-import { createProgram } from '../../../kv/cli/program.ts'
+import { processIo } from '../../../cli/io.ts'
+import { createProgram } from '../../../cli/program.ts'
 import { REQUIRED } from '../../../kv/cli/serve/configuration.ts'
 import { code, fill, table, type Row } from './markdown.ts'
 

@@ -1,7 +1,7 @@
 import type { Command, Option } from 'commander'
 import { messageOf } from 'rxraft'
 import type { Setting } from '../../../serveOptions.ts'
-import { isRepeatable, parseBoolean } from '../../optionParsers.ts'
+import { isRepeatable, parseBoolean } from '../../../../cli/optionParsers.ts'
 import { nameOf } from './optionNames.ts'
 import { SettingError } from './settingError.ts'
 import { COMMAND_LINE, fromEnvironment, fromFile, type Assignment } from './sources.ts'

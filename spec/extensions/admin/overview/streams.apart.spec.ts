@@ -9,7 +9,7 @@ import { keysIn } from '../../../../kv/overview.ts'
 import { commitsBySecond } from '../../../../extensions/admin/overview/recording/commits.ts'
 import type { Commits, Report } from '../../../../extensions/admin/overview/report.ts'
 import { watchOverview } from '../../../../extensions/admin/overview/watchOverview.ts'
-import { isComplete } from '../../../../kv/cli/cluster/clusterView.ts'
+import { isComplete } from '../../../../cli/cluster/clusterView.ts'
 import { members, NOON } from './story.ts'
 
 vi.mock('../../../../extensions/admin/overview/gather/reportsFrom.ts', { spy: true })
