@@ -16,6 +16,7 @@ const ADAPTER_VALUES = [
   './lib/protocol/comparison/hashValue.ts',
   './lib/protocol/additions/levels/levels.ts',
   './lib/support/entryLevel.ts',
+  './lib/support/strictText.ts',
   ...[
     './lib/protocol/errors.ts',
     './lib/protocol/errors/lackOf.ts',

@@ -193,7 +193,6 @@ function startServices(
   running.add(security.notices$.subscribe({ next }))
   const bypass = clientsWarning(options)
   if (bypass !== undefined) next(logLine('access-file-bypassed', bypass))
-  for (const warning of options.secretWarnings ?? []) next(logLine('secret-not-text', warning))
 
   // A replica says itself why it has no leader, and what to do.
   const lines$ = logLines(watched, contacts.isReachable, formatNotice).pipe(

@@ -5,7 +5,7 @@ import { encrypted, type ArchivePoint } from 'rxraft/archive'
 import type { Listed } from '../../extensions/archive/catalog.ts'
 import { bytesOf } from '../../extensions/archive/parts.ts'
 import { timelineOf, type Timeline } from '../../extensions/archive/replay/timeline.ts'
-import { readCommentedText } from '../../kv/access/files.ts'
+import { readText } from '../../kv/access/files.ts'
 import { isArchive, targetAt } from '../targets.ts'
 
 export interface ArchivedFlags {
@@ -46,10 +46,7 @@ export async function timelineAt(
   try {
     const target = targetAt(place)
     if (secretKeyFile === undefined) return await timelineOf(target, lineage)
-    return await timelineOf(
-      encrypted(target, { secretKey: readCommentedText(secretKeyFile) }),
-      lineage,
-    )
+    return await timelineOf(encrypted(target, { secretKey: readText(secretKeyFile) }), lineage)
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error
     if (error.option === 'secretKey')

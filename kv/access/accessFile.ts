@@ -6,7 +6,7 @@ import {
   parseAccessList,
   type AccessList,
 } from '../../extensions/admin/access/accessList.ts'
-import { readCommentedText } from './files.ts'
+import { readText } from './files.ts'
 import { logLine, type LogLine } from '../../extensions/admin/monitoring/logLine.ts'
 
 /** Milliseconds between two looks at the file. File system events would stop when it is replaced. */
@@ -22,7 +22,7 @@ export class AccessFile {
   /** Throws if the file cannot be read or has an invalid line. */
   constructor(private readonly path: string) {
     this.#stamp = stampOf(path)
-    const list = parseAccessList(readCommentedText(path))
+    const list = parseAccessList(readText(path))
     const [fault] = list.faults
     if (fault !== undefined) throw new Error(`${path}: ${fault}`)
     this.#list$ = new BehaviorSubject(list)
@@ -56,7 +56,7 @@ export class AccessFile {
     this.#stamp = stampOf(this.path)
     if (this.#stamp.version === before.version && failure === undefined) return undefined
     try {
-      const list = parseAccessList(readCommentedText(this.path))
+      const list = parseAccessList(readText(this.path))
       this.#failure = undefined
       this.#list$.next(list)
       return this.#describe(list, this.#stamp.isUnlinked && !before.isUnlinked)

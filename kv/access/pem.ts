@@ -1,6 +1,6 @@
 import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { textIn } from './files.ts'
+import { decodeText } from 'rxraft/internal'
 
 /**
  * Reads certificates in PEM or DER, and returns PEM. Throws an `Error` that says what the file
@@ -9,7 +9,7 @@ import { textIn } from './files.ts'
 export function readCertificates(path: string): string {
   const bytes = readFileSync(path)
   if (isDer(bytes)) return certificateOf(bytes, path).toString()
-  const text = textIn(bytes)
+  const text = decodeText(bytes, path)
   const found = text.match(CERTIFICATE) ?? []
   for (const pem of found) certificateOf(pem, path)
   if (found.length > 0) return `${found.join('\n')}\n`
@@ -27,7 +27,7 @@ const CERTIFICATE = /-----BEGIN CERTIFICATE-----[\s\S]+?-----END CERTIFICATE----
  */
 export function readKey(path: string): string {
   const bytes = readFileSync(path)
-  const text = textIn(bytes)
+  const text = isDer(bytes) ? '' : decodeText(bytes, path)
   if (/BEGIN ENCRYPTED PRIVATE KEY|Proc-Type: 4,ENCRYPTED/.test(text)) {
     throw new Error(
       `${path} has a passphrase, and a server cannot ask for it. ` +

@@ -21,8 +21,6 @@ export interface SecurityOptions {
   readonly token?: string
   /** Secret of clients that use `rxraft/kv`, at least 16 bytes. */
   readonly clientsSecret?: string
-  /** One for each secret whose file is no text. */
-  readonly secretWarnings?: readonly string[]
   /** Origins of web pages that may connect, besides this server's own. */
   readonly origins?: readonly string[]
   /** IP addresses and subnets of the proxies that terminate TLS for the HTTP port. */

@@ -111,10 +111,10 @@ describe('rxraft restore and verify', () => {
       'is encrypted: give the secret key, with --secret-key-file',
     )
     const text = `\uFEFF# für Backups\r\n${secretKey} \r\n\r\n`
-    for (const encoding of ['utf8', 'utf16le'] as const) {
-      writeFileSync(keyFile, text, encoding)
-      expect(await rxraft('verify', root, '--secret-key-file', keyFile)).toMatchObject({ code: 0 })
-    }
+    writeFileSync(keyFile, text, 'utf16le')
+    expect(await restored(root, '--secret-key-file', keyFile)).toContain(`${keyFile} is not UTF-8`)
+    writeFileSync(keyFile, text)
+    expect(await rxraft('verify', root, '--secret-key-file', keyFile)).toMatchObject({ code: 0 })
     expect(await restored(root, '--secret-key-file', keyFile)).toBe('paid')
     writeFileSync(keyFile, publicKey)
     expect(await restored(root, '--secret-key-file', keyFile)).toContain('AGE-SECRET-KEY-1')

@@ -164,7 +164,6 @@ describe('rxraft export and import', () => {
   it.each<[string, (text: string) => string | Buffer]>([
     ['as it is', (text) => text],
     ['with a BOM, CRLF and empty lines', (text) => `\ufeff${text.replaceAll('\n', '\r\n\r\n')}`],
-    ['as UTF-16', (text) => Buffer.from(`\ufeff${text}`, 'utf16le')],
     ['after an earlier line for a key', (text) => `{"key":"order","value":"open"}\n${text.trim()}`],
   ])('import reads an export %s', async (_how, save) => {
     const { out } = await rxraft('export', '--servers', source.url)

@@ -47,8 +47,6 @@ const isLimitedAdmin = ({ role, prefix }: Right): boolean =>
 const FORM = /^(\w+)\s+(?:sha256:([0-9a-f]{64})|certificate:(\S+))(?:\s+prefix=(\S+))?$/i
 
 function parseEntry(line: string, number: number): Entry | string {
-  if (line.includes('\ufffd'))
-    return `line ${number} is ignored: it has bytes that are no UTF-8, so save the file as UTF-8`
   const [, word = '', hash, certificate, prefix] = FORM.exec(line) ?? []
   const role = ROLES.find((it) => it === word.toLowerCase())
   if (role === undefined) {

@@ -1,5 +1,5 @@
 import { messageOf } from 'rxraft'
-import { encodingOf } from '../../access/files.ts'
+import { decodeTextChunks } from 'rxraft/internal'
 import { MAX_TTL } from '../../http/keyRoutes.ts'
 import { MAX_KEY_BYTES } from '../../store/keys.ts'
 
@@ -35,34 +35,17 @@ export async function readKeyLines(
   return [...keys.values()]
 }
 
-/** Decodes in parts, because a file can be longer than any string. */
+/** Splits by itself, because `readline` also ends a line at U+2028, which JSON allows in a string. */
 async function* linesOf(source: AsyncIterable<Uint8Array>, name: string): AsyncGenerator<string> {
-  let decoder: InstanceType<typeof TextDecoder> | undefined
   let rest = ''
-  for await (const [bytes, isLast] of partsOf(source)) {
-    decoder ??= new TextDecoder(encodingOf(bytes), { fatal: true })
-    try {
-      rest += decoder.decode(bytes, { stream: !isLast })
-    } catch {
-      throw new Error(
-        `${name} is no text in UTF-8 or UTF-16: save it as UTF-8, or use 'rxraft restore' for a backup. Nothing was imported`,
-      )
-    }
+  for await (const text of decodeTextChunks(source, name)) {
+    rest += text
+    if (!/[\r\n]/.test(text)) continue
     const lines = rest.split(/\r\n|\n|\r(?!$)/)
-    rest = isLast ? '' : lines.pop()!
+    rest = lines.pop()!
     yield* lines
   }
-}
-
-/** Joins small chunks, so that the first part has the whole byte order mark. */
-async function* partsOf(
-  source: AsyncIterable<Uint8Array>,
-): AsyncGenerator<[bytes: Uint8Array, isLast: boolean]> {
-  const chunks: Uint8Array[] = []
-  for await (const chunk of source) {
-    if (chunks.push(chunk) === 16) yield [Buffer.concat(chunks.splice(0)), false]
-  }
-  yield [Buffer.concat(chunks), true]
+  yield* rest.split('\r')
 }
 
 function parseLine(text: string): Omit<KeyLine, 'line'> {

@@ -4,7 +4,7 @@ import { AccessFile } from '../../access/accessFile.ts'
 import type { TlsFiles } from '../../../extensions/admin/http/httpServer.ts'
 import { certificateFiles } from '../../access/certificateFiles.ts'
 import { readToken, tokenFromEnvironment } from '../../../cli/credentialFlags.ts'
-import { readSecret, type SecretOption } from './secretFiles.ts'
+import { readText } from '../../access/files.ts'
 import type { SecurityOptions } from '../../access/securityOptions.ts'
 import type { MemberAddresses } from '../../../extensions/admin/addresses.ts'
 import {
@@ -38,7 +38,7 @@ export interface SecurityFlags {
 /** Ends the program with an error about the command line. */
 export type Fail = (message: string) => never
 
-type SecretReader = (option: SecretOption, path: string) => string
+type SecretReader = (option: string, path: string) => string
 
 const SECRET_BYTES = 16
 
@@ -122,17 +122,13 @@ export function checkScheme(
   fail(`option '${option}' has ${http} for this server, but its HTTP port uses TLS: write https://`)
 }
 
-export function toSecurityOptions(
-  flags: SecurityFlags & { readonly data?: string },
-  fail: Fail,
-): SecurityOptions {
+export function toSecurityOptions(flags: SecurityFlags, fail: Fail): SecurityOptions {
   const { clientsSecretFile: file, clientsOrigin: origins, httpHost: hosts, accessFile } = flags
   const token = flags.tokenFile ?? orFail(fail, tokenFromEnvironment)
-  const secretWarnings: string[] = []
   const secretIn: SecretReader = (option, path) =>
     orFail(
       (message) => fail(`option '${option}' cannot be read: ${message}`),
-      () => readSecret(option, path, flags.data, (warning) => secretWarnings.push(warning)),
+      () => readText(path).trim(),
     )
   const { tls, ...secret } = peerSecurity(flags, secretIn, fail)
   const isOpen = flags.httpOpen === true
@@ -152,7 +148,6 @@ export function toSecurityOptions(
     ...(flags.trustProxy && { trustProxy: flags.trustProxy }),
     ...(hosts !== undefined && { hosts }),
     ...(file !== undefined && { clientsSecret: secretIn('--clients-secret-file', file) }),
-    secretWarnings,
   }
 }
 

@@ -162,7 +162,7 @@ describe('migrationsIn', () => {
 
   it('reads files and subfolders by number, as editors save them', () => {
     const files = {
-      '10_c.SQL': Buffer.from('\ufeffä', 'utf16le'),
+      '10_c.SQL': 'ä',
       '2_b/migration.sql': '\ufeffb\r\n',
       '1_a.up.sql': 'a',
       '1_a.down.sql': '',
@@ -208,7 +208,7 @@ describe('migrationsIn', () => {
 
   it.each([
     [{}, 'it has none'],
-    [{ 'a.sql': Buffer.from('ä', 'latin1') }, 'a.sql is no text'],
+    [{ 'a.sql': Buffer.from('ä', 'latin1') }, 'a.sql is not UTF-8'],
     [{ 'a.sql': '-- note\rselect 1' }, 'a.sql ends lines with CR'],
     [{ 'meta/_journal.json': '<<<<' }, 'no journal'],
     [{ 'meta/_journal.json': '{"entries":[{"tag":"lost"}]}' }, 'lost.sql'],

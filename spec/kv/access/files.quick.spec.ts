@@ -17,14 +17,10 @@ const save = (bytes: string | Uint8Array, name = 'file'): string => {
   return path
 }
 
-const utf16 = (text: string): Buffer => Buffer.from(`\uFEFF${text}`, 'utf16le')
-
 /** Encodings that Windows, editors and shells write. */
 const saved: [string, (text: string) => Uint8Array][] = [
   ['UTF-8', (text) => Buffer.from(text)],
   ['UTF-8 with a byte order mark', (text) => Buffer.from(`\uFEFF${text}`)],
-  ["PowerShell's >", (text) => utf16(`${text}\r\n`)],
-  ['big-endian UTF-16', (text) => utf16(text).swap16()],
   ['Windows line ends', (text) => Buffer.from(text.replaceAll('\n', '\r\n'))],
 ]
 

@@ -101,8 +101,7 @@ describe('rxraft token create', () => {
   })
 
   it.each([
-    ['UTF-16', (text: string) => Buffer.from(`\uFEFF${text}`, 'utf16le')],
-    ['big-endian UTF-16', (text: string) => Buffer.from(`\uFEFF${text}`, 'utf16le').swap16()],
+    ['UTF-8', (text: string) => Buffer.from(text)],
     ['UTF-8 with a byte order mark', (text: string) => Buffer.from(`\uFEFF${text}`)],
   ])('keeps %s and the line ends of the file', async (name, encode) => {
     const path = join(directory, name)
@@ -111,7 +110,7 @@ describe('rxraft token create', () => {
     const { list } = new AccessFile(path)
     const roles = ['a', out.trim()].map((token) => rightOfToken(list, token)?.role)
     expect(roles).toEqual(['read', 'write'])
-    expect(readFileSync(path).subarray(-4).toString().replaceAll('\0', '')).toMatch(/\r\n$/)
+    expect(readFileSync(path).subarray(-4).toString()).toMatch(/\r\n$/)
   })
 })
 

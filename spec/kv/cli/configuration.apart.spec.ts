@@ -131,7 +131,6 @@ describe('the sources of a configuration', () => {
       'config',
     ],
     ['a byte order mark and CRLF', `\ufeff${TOML.replaceAll('\n', '\r\n')}`, 'RXRAFT.TOML'],
-    ['UTF-16', Buffer.from(`\ufeff${json}`, 'utf16le'), 'rxraft.json'],
     ['a table of members', `${OWN}[member]\na = "${A.slice(2)}"`, 'rxraft.conf'],
     ['other spellings of names', `${TOML}max_value = 1_000\nlogLevel = 'warn'`, 'rxraft.toml'],
   ])('a file with %s is read, and its paths begin at its folder', async (_, content, name) => {
@@ -244,7 +243,6 @@ describe('rxraft config check', () => {
 })
 
 describe('a file is read as its writer meant it, or refused with the cause', () => {
-  const latin1 = (text: string) => Buffer.from(text, 'latin1')
   const toml = (data: string) => TOML.replace('"data"', data)
   const json = (data: string) =>
     `{ "id": "a", "data": ${data}, "listen": "127.0.0.1:7001", "http": "127.0.0.1:8001", "member": ["${A}"] }`
@@ -254,14 +252,12 @@ describe('a file is read as its writer meant it, or refused with the cause', () 
     ['TOML', toml],
     ['JSON', json],
   ])('in %s', (_, fileWith) => {
-    it.each([
-      ['"Müller"', 'no UTF-8'],
-      ...['C:\\temp\\rxraft', 'C:\\Users\\a', 'C:\\x64', '.\\backup', '\\\\nas\\raft', 'D:\\'].map(
-        (path) => [`"${path}"`, 'a backslash'],
-      ),
-    ])('the path %s is refused for %s', async (data, cause) => {
-      expect(await refusal(saved(latin1(fileWith(data)), 'config'))).toContain(cause)
-    })
+    it.each(['C:\\temp\\rxraft', 'C:\\Users\\a', 'C:\\x64', '.\\backup', '\\\\nas\\raft', 'D:\\'])(
+      'the path %s is refused for its backslash',
+      async (path) => {
+        expect(await refusal(saved(fileWith(`"${path}"`), 'config'))).toContain('a backslash')
+      },
+    )
 
     it.each([
       ['"a\\\\temp"', 'a\\temp'],
@@ -270,50 +266,6 @@ describe('a file is read as its writer meant it, or refused with the cause', () 
     ])('the path %s is read', async (data, path) => {
       expect((await optionsOf(saved(fileWith(data), 'config'))).data).toContain(path)
     })
-  })
-
-  const FILES = [
-    ['--config', toml('"é"')],
-    ['--secret-file', 'a secret of this café'],
-    ['--clients-secret-file', 'a secret of this café'],
-    ['--token-file', 'a-token-of-this-café'],
-    ['--access-file', 'read certificate:a prefix=café/'],
-  ]
-  const ascii = (text: string) => text.replace('é', 'e')
-  describe.each<[string, (text: string) => Buffer]>([
-    ['Windows-1252', latin1],
-    ['UTF-16 without a mark', (text) => Buffer.from(ascii(text), 'utf16le')],
-    ['big-endian UTF-16 without a mark', (text) => Buffer.from(ascii(text), 'utf16le').swap16()],
-    [
-      'UTF-32',
-      (text) => Buffer.from(Uint32Array.from(`\ufeff${text}`, (it) => it.charCodeAt(0)).buffer),
-    ],
-    ['bytes that are no text', () => Buffer.alloc(32, 0x9f)],
-  ])('in %s', (_, encode) => {
-    it.each(FILES)('%s is refused', async (flag, text) => {
-      expect(await refusal('--config', saved(TOML), flag, saved(encode(text)))).toContain(
-        'as UTF-8',
-      )
-    })
-
-    it.each(FILES.slice(1, 3))(
-      '%s is only a warning for a server with a log',
-      async (flag, text) => {
-        const given = [saved(TOML), flag, saved(encode(text)), '--data']
-        const beside = (name: string) =>
-          rxraft('config', 'check', ...given, dirname(saved('', name)))
-        expect((await beside('lost+found')).code).toBe(2)
-        const { code, err } = await beside('00000007.log')
-        expect([code, err]).toEqual([0, expect.stringContaining(`'${flag} NEW'`)])
-      },
-    )
-  })
-
-  it('a comment may have any encoding', async () => {
-    const access = saved(latin1('read certificate:a # café'))
-    await expect(
-      optionsOf(saved(latin1(`${TOML}# café`)), '--access-file', access),
-    ).resolves.toBeDefined()
   })
 
   it.each([

@@ -311,7 +311,6 @@ describe('existingDatabase', () => {
       },
     ],
     ['a dump with a BOM', (path) => writeFileSync(path, `\ufeff${DUMP}`)],
-    ['a dump in UTF-16', (path) => writeFileSync(path, `\ufeff${DUMP}`, 'utf16le')],
   ])('begins a cluster with %s, and runs only the later migrations', async (_what, write) => {
     const [path, storage] = [newFile("Ann's shop"), memory()]
     write(path)
@@ -330,7 +329,7 @@ describe('existingDatabase', () => {
   it.each([
     ['cut off', DUMP.replace('COMMIT;', '')],
     ['no tables', ''],
-    ['expected a SQLite file', '\x1f\0'],
+    ['is not UTF-8 text', '\x1f\0'],
     [
       'that b lacks',
       'create table b (id integer primary key); create table a (b references b); insert into a values (1)',

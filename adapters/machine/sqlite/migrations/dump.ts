@@ -1,12 +1,11 @@
 import { pipeline } from 'node:stream'
 import { createGunzip } from 'node:zlib'
+import { decodeTextChunks } from '../../../../lib/support/strictText.ts'
 import type { Connection } from '../drivers.ts'
 import { errorOfPrepare, errorOfUse, withSingleQuotes } from './doubleQuotes.ts'
 import { messageOf } from '../errors.ts'
 import { fileChunks } from '../files/fileChunks.ts'
 import { hasAt, hasOneAt, lineEndsIn, statementsOf, type Token } from '../statements/tokens.ts'
-
-const NO_SQL = 'expected a SQLite file, or SQL in UTF-8 or UTF-16'
 
 /** Runs a file of SQL in pieces, so that it can be larger than the memory. `start` has its first bytes. */
 export async function runDump(connection: Connection, path: string, start: Buffer): Promise<void> {
@@ -21,7 +20,7 @@ export async function runDump(connection: Connection, path: string, start: Buffe
       }
     }
   }
-  for await (const piece of textOf(bytesOf(path, start))) {
+  for await (const piece of decodeTextChunks(bytesOf(path, start), path)) {
     text += piece
     // A long statement must not be read again for each piece.
     if (text.length < 2 * unfinished) continue
@@ -55,27 +54,6 @@ function bytesOf(path: string, start: Buffer): AsyncIterable<Buffer> {
   const file = fileChunks(path)
   // The last stream reports the errors of both.
   return start.toString('hex', 0, 2) === '1f8b' ? pipeline(file, createGunzip(), () => {}) : file
-}
-
-async function* textOf(chunks: AsyncIterable<Buffer>): AsyncGenerator<string> {
-  let decoder: InstanceType<typeof TextDecoder> | undefined
-  for await (const bytes of chunks) {
-    const encoding = bytes[0] === 0xff ? 'utf-16le' : bytes[0] === 0xfe ? 'utf-16be' : 'utf-8'
-    decoder ??= new TextDecoder(encoding, { fatal: true })
-    yield checked(() => decoder!.decode(bytes, { stream: true }))
-  }
-  yield checked(() => decoder?.decode() ?? '')
-}
-
-function checked(decode: () => string): string {
-  try {
-    const text = decode()
-    // SQLite would ignore all that follows a zero.
-    if (!text.includes('\0')) return text
-  } catch {
-    // The error below says what would be right.
-  }
-  throw new Error(NO_SQL)
 }
 
 /** Not every build has the table of samples, and SQLite creates the one of sequences by itself. */

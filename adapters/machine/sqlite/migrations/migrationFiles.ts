@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { ConfigError } from '../../../../lib/protocol/errors.ts'
+import { decodeText } from '../../../../lib/support/strictText.ts'
 import { bytesIn, factsOf, isThere, namesIn } from '../../../disk/blocking.ts'
 import { messageWithFlag } from '../../../permissions.ts'
 import { partsOf } from './downParts.ts'
@@ -156,13 +157,4 @@ function readSql(path: string): string {
   return text
 }
 
-const ENCODINGS: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' }
-
-function readText(path: string): string {
-  const bytes = bytesIn(path)
-  try {
-    return new TextDecoder(ENCODINGS[bytes.toString('hex', 0, 2)], { fatal: true }).decode(bytes)
-  } catch (cause) {
-    throw new Error(`${path} is no text in UTF-8 or UTF-16: save it as UTF-8`, { cause })
-  }
-}
+const readText = (path: string): string => decodeText(bytesIn(path), path)

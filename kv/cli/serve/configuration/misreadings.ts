@@ -1,12 +1,9 @@
 // Finds values that a parser would read otherwise than their writer meant.
 
-const NO_UTF_8 = 'bytes that are no UTF-8: save the file as UTF-8'
-
 const BACKSLASH = 'a backslash within double quotes, which begins an escape: write / in its place'
 
 /** What is wrong with a value, given as it stands in its file. */
 export function misreadingOf(written: string, isPath: boolean): string | undefined {
-  if (written.includes('\ufffd')) return NO_UTF_8
   return isPath && written.startsWith('"') && hasLoneBackslash(written) ? BACKSLASH : undefined
 }
 
@@ -20,12 +17,16 @@ export function syntaxHint(line: string): string {
     ? 'a no-break space'
     : /".*[^\\]\\[^\\]/.test(line)
       ? BACKSLASH
-      : misreadingOf(line, false)
+      : undefined
   return cause === undefined ? '' : ` (the line has ${cause})`
 }
 
-/** `set` of Windows and Docker's `--env-file` keep the quotes of a value. */
-export const misreadingOfVariable = (text: string, isPath: boolean): string | undefined =>
-  isPath && /^(["']).*\1$/.test(text)
+/** What is wrong with the value of an environment variable. */
+export function misreadingOfVariable(text: string, isPath: boolean): string | undefined {
+  // Node.js has decoded the variable already, and has replaced what is not UTF-8.
+  if (text.includes('\ufffd')) return 'bytes that are no UTF-8: save the file as UTF-8'
+  // `set` of Windows and Docker's `--env-file` keep the quotes of a value.
+  return isPath && /^(["']).*\1$/.test(text)
     ? 'quotes, which would be a part of the path: remove them'
-    : misreadingOf(text, false)
+    : undefined
+}

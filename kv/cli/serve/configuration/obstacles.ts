@@ -22,7 +22,6 @@ export const findDoubts = (options: ServeOptions): string[] =>
     wildcardAddress(options),
     unusableDirectory(options),
     clientsWarning(options),
-    ...(options.secretWarnings ?? []),
     ...(options.accessFile?.warnings ?? []),
   ].filter((doubt) => doubt !== undefined)
 

@@ -1,7 +1,7 @@
 import { dirname, resolve } from 'node:path'
 import type { Command, Option } from 'commander'
 import { messageOf } from 'rxraft'
-import { readCommentedText } from '../../../access/files.ts'
+import { readText } from '../../../access/files.ts'
 import { isRepeatable } from '../../../../cli/optionParsers.ts'
 import { misreadingOf, misreadingOfVariable } from './misreadings.ts'
 import { nameOf, optionNamed, similarName } from './optionNames.ts'
@@ -96,7 +96,7 @@ export async function fromFile(options: readonly Option[], path: string): Promis
 
 function read(path: string): string {
   try {
-    return readCommentedText(path)
+    return readText(path)
   } catch (error) {
     throw new SettingError(path, `the configuration file cannot be read: ${messageOf(error)}`)
   }

@@ -1,13 +1,11 @@
-import { execFile, execSync } from 'node:child_process'
-import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { execFile } from 'node:child_process'
+import { rmSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, vi } from 'vitest'
 import { containing, listen } from '../../../kv/support.ts'
 import { eventually } from '../../../../tools/rig/eventually.ts'
-import { startNode } from '../../../../tools/rig/child.ts'
-import { released } from '../../../../tools/rig/released.ts'
 import * as heaps from '../../../node/machines/restoring/heapServers.ts'
 import { copy, got, outcomeOf, type Remedy } from '../remedy.ts'
 import { Stores, success, typed } from '../stores.ts'
@@ -49,43 +47,6 @@ export const starts: Remedy[] = [
       await child.exited
       const warning = got('notice heap-too-small', heaps.warningBeforeCrash(child.stderr))
       expect(await (await start('a', heaps.advisedHeap(warning))).ask('size')).toBe(rows)
-    },
-  },
-  {
-    title: 'a secret of random bytes works beside servers of 0.5, and is rotated',
-    advice: { 'notice secret-not-text': ['openssl rand', 'Restart each server in turn'] },
-    async follow() {
-      const stores = await Stores.open()
-      const bytes = '20c3f1009b7e41e28a0dfe63d7b5108cf09f2ab4c0775e91ed3ca688ff19e20a'
-      writeFileSync(join(stores.root, 'OLD'), bytes, 'hex')
-      const flags = (text: string) =>
-        `${stores.members('ab')} ${text.replace(/OLD|NEW|TEXT/g, (name) => join(stores.root, name))}`
-      const old = '--secret-file OLD'
-      const cli = await released('kv/cli.ts', '0.5')
-      const servers = [...'ab'].map((id) =>
-        startNode([cli, 'serve', ...stores.arguments(id, flags(old))]),
-      )
-      onTestFinished(() => servers.forEach((it) => it.process.kill('SIGKILL')))
-      await stores.write('a')
-      // Each write needs both servers, so they have a secret in common.
-      const restart = async (id: string, text: string): Promise<void> => {
-        await stores.start(id, flags(text))
-        await stores.haveKey('ab')
-      }
-      for (const [i, server] of servers.entries()) {
-        server.process.kill('SIGTERM')
-        await server.exited
-        await restart('ab'[i]!, old)
-      }
-      const steps = await stores.logs('a', 'secret-not-text')
-      const page = readFileSync('docs/changelog/old-releases.md', 'utf8')
-      execSync(copy(/`(node -p .* > TEXT)`/, page), { cwd: stores.root })
-      await restart('b', '--secret-file TEXT')
-      expect(stores.lines('b', 'secret-not-text')).toEqual([])
-      execSync(copy(/'(openssl .*?)'/, steps), { cwd: stores.root })
-      for (const id of 'ab') await restart(id, `${old} ${copy(/turn with '(.*?)' added/, steps)}`)
-      for (const id of 'ab') await restart(id, copy(/with only '(.*?)'/, steps))
-      expect(stores.lines('a', 'secret-not-text')).toEqual([])
     },
   },
   {
