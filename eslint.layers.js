@@ -169,12 +169,6 @@ const FILES = ['node:fs*', 'fs', 'fs/*']
 const adapters = (paths, values, refuse = FILES) =>
   imports(paths, [...ADAPTERS, ...values], { allowTypes: BASE, refuse })
 
-/** What marble tests leave out stands in one record. */
-const SWITCHES = {
-  selector: `MemberExpression[property.name=/^(behavioursUpTo|hasAllBehaviours|isInRealTime|shortcuts)$/]:matches([object.name=/^(config|protocol)$/], [object.property.name=/^(config|protocol)$/])`,
-  message: 'Use a row of lib/protocol/additions/behaviours.ts.',
-}
-
 /** The number of a set of coordination's rules means many unrelated things. */
 const RULE_NUMBERS = {
   selector: `BinaryExpression[right.raw=/^[0-9]+$/]:matches([left.name='rules'], [left.property.name='rules'], [left.left.property.name='rules'])`,
@@ -194,7 +188,7 @@ function without(paths, names, ...syntax) {
     rules: {
       'no-restricted-globals': ['error', ...globals],
       'no-restricted-properties': random ? ['error', random] : 'off',
-      'no-restricted-syntax': ['error', ...banned, SWITCHES, RULE_NUMBERS, ...others, ...syntax],
+      'no-restricted-syntax': ['error', ...banned, RULE_NUMBERS, ...others, ...syntax],
     },
   }
 }
@@ -322,6 +316,7 @@ export const layers = [
       'extensions/coordination/',
       'extensions/replica/',
       'extensions/testing/',
+      'tools/simulator/',
     ],
     CLOCK_AND_CHANCE,
   ),

@@ -35,7 +35,7 @@ export function withBoundary<T extends object>(
 ): T {
   const boundary = boundaryOf(client)!
   const check = (method: string, options: object | undefined): void =>
-    checkNames(method.split('.').at(-1) as Call, options, boundary.isStrict)
+    checkNames(method.split('.').at(-1) as Call, options)
   return boundary.guard(
     { name: 'store', checkNames: check, pause: RETRY_PAUSE },
     ROWS as BoundaryRows<T>,

@@ -25,8 +25,7 @@ const NO_ENGINE = {
  */
 export function initialState(options: CoreOptions): State {
   checkNames('initialState', options)
-  const { shortcuts = false } = options
-  const { protocol } = resolveSettings({ ...options, shortcuts, ...NO_ENGINE })
+  const { protocol } = resolveSettings({ ...options, ...NO_ENGINE })
   return stateOf({ ...protocol, compares: false, grace: undefined, backsOff: false })
 }
 

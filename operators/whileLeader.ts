@@ -6,6 +6,7 @@ import {
   filter,
   map,
   of,
+  pipe,
   retry,
   switchMap,
   take,
@@ -57,7 +58,7 @@ export function whileLeader<T>(node: Node | AnyPart, work: Work<T>): Observable<
  * whileLeader(work)     -----a--b--c------a--b|
  * ```
  *
- * Completes with the roles. Errors if the roles or the work do, but not because the leadership ends; `retry()` begins again.
+ * A stop unsubscribes from the work before it refuses calls. Completes with the roles. Errors if the roles or the work do, but not because the leadership ends; `retry()` begins again.
  */
 export function whileLeader<T>(work: Work<T>): OperatorFunction<RoleStatus, T>
 export function whileLeader<T>(
@@ -65,17 +66,13 @@ export function whileLeader<T>(
 ): Observable<T> | OperatorFunction<RoleStatus, T> {
   const [target, ...rest] = args
   if (typeof target === 'function')
-    // Released marbles show this work during a stop, so only a refusal ends it.
-    return duringTerms((term, origin) =>
-      begin(target, term, origin).pipe(untilRefused(origin, term)),
-    )
+    return duringTerms((term, origin) => begin(target, term, origin).pipe(untilOver(origin, term)))
   const node = nodeFor<Node>('whileLeader', target, 'it runs on the leader')
   const timing = boundaryOf(node)?.timing
   const once = (term: Term) =>
     logApplied(node).pipe(
       switchMap(() => begin(rest[0]!, term, timing)),
-      untilRefused(timing, term),
-      takeUntil(timing?.refusing$ ?? EMPTY),
+      untilOver(timing, term),
     )
   return guarded('whileLeader', [node, ...rest], node.role$.pipe(duringTerms(once)))
 }
@@ -83,6 +80,10 @@ export function whileLeader<T>(
 /** A role can wait for an application that hangs, and be over when that wakes. */
 const begin = <T>(work: Work<T>, term: Term, origin: RoleOrigin | undefined): Observable<T> =>
   origin?.upToDate$?.pipe(switchMap(() => work(term))) ?? defer(() => work(term))
+
+/** A stop unsubscribes from the work before it refuses calls. */
+const untilOver = <T>(origin: RoleOrigin | undefined, term: Term): MonoTypeOperatorFunction<T> =>
+  pipe(untilRefused<T>(origin, term), takeUntil(origin?.refusing$ ?? EMPTY))
 
 /** The errors with which a call can fail because its node no longer leads. */
 const LOSSES = ['stopped', 'not-leader', 'superseded', 'overtaken', 'unanswered']

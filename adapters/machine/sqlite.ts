@@ -87,7 +87,7 @@ export function sqlite<C, R, Q, A>(
   if (typeof path !== 'string' || path === '' || path === ':memory:') {
     throw new ConfigError('path', path, "the path of a file, such as './data/a/bank.db'")
   }
-  if (!isUrl(options)) checkNames('sqlite', options, options?.strict)
+  if (!isUrl(options)) checkNames('sqlite', options)
   const file = resolve(path)
   if (isUrl(options)) return inThread(options, file)
   if (options && 'commands' in options && 'apply' in options)

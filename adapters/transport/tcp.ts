@@ -57,7 +57,7 @@ const PROBE_MS = 500
  */
 export function tcp(options: TcpOptions): Transport {
   checkNode()
-  checkNames('tcp', options, options.strict)
+  checkNames('tcp', options)
   const config = resolveSettings(options)
   const { cluster, security } = config
   const bare: Transport = (outbound) =>

@@ -12,12 +12,8 @@ const NAMES = {
 
 const ENCRYPT = 'to encrypt, wrap the target in encrypted()'
 
-const check = optionCheck(
+export const checkNames = optionCheck(
   NAMES,
   { recipient: 'publicKey', recipients: 'publicKey', identity: 'secretKey', every: 'backupEvery' },
   { archive: ENCRYPT, folder: ENCRYPT, s3: ENCRYPT },
 )
-
-/** An unknown option is an error and no warning, because it may have been meant to encrypt. */
-export const checkNames = (call: keyof typeof NAMES, options: object | undefined): void =>
-  check(call, options, true)

@@ -8,7 +8,7 @@ import { limit, type LimitOptions, type LimitReceipt } from './client/limit.ts'
 import { Link } from './client/link.ts'
 import { createLeadership, createLock, type Leadership, type Lock } from './client/lock.ts'
 import { nodeTarget } from './client/nodeTarget.ts'
-import { createNameCheck } from './client/options.ts'
+import { checkNames } from './client/options.ts'
 import { COORDINATOR_ROWS, ownerOf } from './client/rows.ts'
 import { Producer } from './client/producer.ts'
 import { createTurns } from './client/quarantine.ts'
@@ -38,7 +38,7 @@ export interface CoordinateOptions {
   readonly offlineTimeout?: number
   /** Milliseconds for which aborted work keeps its slot, key or lock while its promise is pending. Default: 30,000. */
   readonly grace?: number
-  /** An unknown option of a call throws `ConfigError`. Default: `false`, which warns once. */
+  /** Has an effect only on a node. */
   readonly strict?: boolean
   /** Milliseconds that a command or query may take, in calls that return a promise. Default: 10,000, and more while a client's slow link makes progress. */
   readonly timeout?: number
@@ -106,8 +106,7 @@ export function coordinate(
     )
   }
   checkOptions(options, 'options')
-  const { grace = 30_000, timeout = 10_000, strict = false } = options
-  const checkNames = createNameCheck(strict)
+  const { grace = 30_000, timeout = 10_000 } = options
   checkNames('coordinate', options)
   const { tracer, scheduler } = options
   const cluster = 'submit' in target ? nodeTarget(target, scheduler) : clientTarget(target, options)
@@ -117,15 +116,14 @@ export function coordinate(
   const coordinator = createCoordinator({
     link,
     session,
-    checkNames,
     tracer,
     turns$: createTurns(),
   })
-  return link.boundary.guard(ownerOf('coordinator', checkNames), COORDINATOR_ROWS, coordinator)
+  return link.boundary.guard(ownerOf('coordinator'), COORDINATOR_ROWS, coordinator)
 }
 
 function createCoordinator(context: Omit<QueueContext, 'name'>): Coordinator {
-  const { link, checkNames } = context
+  const { link } = context
   const producer = new Producer(link)
   const updates = new Map<string, Promise<unknown>>()
   const contextOf = (name: string) => {
@@ -139,7 +137,7 @@ function createCoordinator(context: Omit<QueueContext, 'name'>): Coordinator {
     lock: (name) => createLock({ ...contextOf(name), kind: 'lock' }),
     leader: (name) => createLeadership({ ...contextOf(name), kind: 'leader' }),
     queue: (name) => createQueue(contextOf(name), producer),
-    limit: (name, options) => limit({ link, name, checkNames }, options),
+    limit: (name, options) => limit({ link, name }, options),
     async deleteLimit(name, options = {}) {
       const { isPrefix = false } = options
       return toPromise(link.sendAll({ type: 'deleteLimit', name, isPrefix }), options)

@@ -1,5 +1,5 @@
 import { ConfigError, type PartContext } from 'rxraft'
-import { callerOf, checkNames } from './inCommand.ts'
+import { callerOf, checkNamesInCommand } from './inCommand.ts'
 import { newJob } from './newJob.ts'
 import { hasOnceOptions, type Command, type JobOptions } from './protocol.ts'
 import { SINCE } from './rules.ts'
@@ -26,7 +26,7 @@ export function enqueue<T>(
   options?: JobOptions,
 ): number {
   const call = callerOf(context, 'enqueue')
-  checkNames('enqueue', options)
+  checkNamesInCommand('enqueue', options)
   const { now } = context
   const wallClock = (): number => {
     if (now !== undefined) return now

@@ -2,7 +2,7 @@
 
 import { ConfigError, type PartContext } from 'rxraft'
 import { entryLevel } from 'rxraft/internal'
-import { createNameCheck, warnOnce } from './client/options.ts'
+import { checkNames, warnOnce } from './client/options.ts'
 import { isByOnce, type JobName } from './client/queue.ts'
 import { timetableOf } from './client/timetable.ts'
 import {
@@ -24,7 +24,10 @@ import {
 import { levelOf, SINCE, type Rule } from './rules.ts'
 import { checkListedZone } from './timeZones.ts'
 
-export const checkNames = /* @__PURE__ */ createNameCheck(false)
+/** An old log must replay as it did, so the check begins with a level. */
+export function checkNamesInCommand(call: string, options: object | undefined): void {
+  checkNames(call, options)
+}
 
 /** Returns the function that applies commands of coordination within the running one. */
 export function callerOf(context: PartContext, name: string) {
@@ -64,7 +67,7 @@ export function setSchedule<T>(
   options: StoredScheduleOptions = {},
 ): void {
   const call = callerOf(context, 'setSchedule')
-  checkNames('setSchedule', options)
+  checkNamesInCommand('setSchedule', options)
   const isOld = entryLevel() < levelOf(SINCE.scheduleBounds)
   const command = newSchedule(queue, name, when, value, options, isOld ? ignoreBounds : undefined)
   checkListedZone(command.timing.timeZone)
@@ -90,7 +93,7 @@ export function deleteSchedule(
   options: DeleteScheduleOptions = {},
 ): boolean {
   const call = callerOf(context, 'deleteSchedule')
-  checkNames('deleteSchedule', options)
+  checkNamesInCommand('deleteSchedule', options)
   const { removeJobs = false } = options
   return call(
     { type: 'deleteSchedule', name: queue, schedule: name, removeJobs },

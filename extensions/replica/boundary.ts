@@ -27,6 +27,6 @@ export function withBoundary<C, R, Q, A, S>(
 ): ReplicaNode<C, R, Q, A, S> {
   const boundary = boundaryOf(node)!
   const check = (method: string, options: object | undefined): void =>
-    checkNames(method as 'node.ready' | 'node.leave', options, boundary.isStrict)
+    checkNames(method as 'node.ready' | 'node.leave', options)
   return { ...node, ...boundary.guard({ name: 'node', checkNames: check }, REPLICA_ROWS, members) }
 }

@@ -14,7 +14,7 @@ import { assemble } from './start.ts'
 export async function replicaInMemory<S, C, R, Q, A>(
   options: ReplicaOptions<S, C, R, Q, A>,
 ): Promise<ReplicaNode<C, R, Q, A, S>> {
-  checkNames('replica', options, options.strict)
+  checkNames('replica', options)
   const passed = Object.entries(options).filter(([option]) => PASSED_ON.includes(option))
   const alone = Object.fromEntries(passed) as typeof options
   const node = assemble(alone, (id) => createNetwork(alone, id), memory(), {

@@ -25,7 +25,7 @@ export function leaveInSteps(
 ): () => Promise<Observable<unknown>> {
   const boundary = boundaryOf(node)!
   boundary.checkArguments('leave', { kind: 'promise', hasOptions: true }, [options])
-  checkNames('node.leave', options, boundary.isStrict)
+  checkNames('node.leave', options)
   checkLeaveTimeout('leave.timeout', options?.timeout)
   return () =>
     new Promise((resolve, reject) => {

@@ -79,7 +79,7 @@ export function overTcp(
 }
 
 function tcpOptions(options: NetworkOptions, id: NodeId, listen: string): TcpOptions {
-  const { secret, tls, cluster = DEFAULT_CLUSTER, strict = false } = options
+  const { secret, tls, cluster = DEFAULT_CLUSTER } = options
   const isLocal = /^(127\.|\[::1\]|localhost:)/.test(listen)
   if (secret === undefined && tls === undefined && !isLocal && !options.tcp?.insecureTrustNetwork)
     throw new ConfigError(
@@ -92,7 +92,6 @@ function tcpOptions(options: NetworkOptions, id: NodeId, listen: string): TcpOpt
     backoff: [50, 500],
     // A starved replica must not drop a handshake for which the other end still waits.
     helloTimeout: 2_000,
-    strict,
     ...options.tcp,
     id,
     cluster,

@@ -57,7 +57,7 @@ export function checkReplicaOptions<S, C, R, Q = never, A = never>(
 }
 
 function checkOwnOptions<S, C, R, Q, A>(options: ReplicaOptions<S, C, R, Q, A>): void {
-  checkNames('replica', options, options.strict)
+  checkNames('replica', options)
   const { voters, name = '', sameHost = false } = options
   if (voters !== undefined) checkCount('voters', voters, MAX_VOTERS)
   bootstrapOf(options)

@@ -5,14 +5,9 @@ import { ConfigError } from '../../lib/protocol/errors.ts'
 const NAMES = {
   machineLaws: 'commands queries codec pureQueries',
   storageLaws: 'module execArgv',
-  workload: 'clients think keys streams',
-  administration: 'changes transfers',
 }
 
-const checkNames = /* @__PURE__ */ optionCheck(NAMES)
-
-export const refuseUnknownNames = (call: keyof typeof NAMES, options: object | undefined): void =>
-  checkNames(call, options, true)
+export const refuseUnknownNames = /* @__PURE__ */ optionCheck(NAMES)
 
 /** Throws `ConfigError` for more than `count` arguments. */
 export function refuseSurplus(call: string, given: number, count: number): void {

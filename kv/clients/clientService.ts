@@ -1,5 +1,5 @@
 import { Compacted, type Members, type NodeId } from 'rxraft'
-import type { Allow, Permission, ServeClientsOptions, WatchSource } from 'rxraft/client/server'
+import type { Allow, ServeClientsOptions, WatchSource } from 'rxraft/client/server'
 import { ONLY_READS } from 'rxraft/internal'
 import type { FindMissingRight } from '../access/clientRights.ts'
 import { memberAddressesOf } from '../../extensions/admin/addresses.ts'
@@ -45,8 +45,8 @@ export const clientService = (
     commits: (caller) => lackOf(caller, { role: 'read', keys: '' }) ?? true,
     watch: (prefix, caller) =>
       typeof prefix === 'string'
-        ? watchPermission(lackOf(caller, { role: 'read', keys: prefix }))
-        : watchPermission('a prefix should be a string'),
+        ? (lackOf(caller, { role: 'read', keys: prefix }) ?? true)
+        : 'a prefix should be a string',
     // Its session is an entry in the log, which a reader must not write.
     oldClient: (kind, caller) => kind !== 'command' || (lackOf(caller, { role: 'write' }) ?? true),
     // It may be the session of a client with another prefix.
@@ -60,11 +60,6 @@ export const clientService = (
     },
   }),
 })
-
-/** Released programs know a refused watch as `ServerError` of the kind `error`. */
-export const watchPermission = (fault: string | undefined): Permission =>
-  fault === undefined ||
-  Object.assign(new Error(fault), { code: 'error', outcome: 'none', retryable: false } as const)
 
 /**
  * Says what is wrong with a command. Clients may send `put` and `delete`, without an idempotency

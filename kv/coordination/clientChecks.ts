@@ -8,7 +8,7 @@ import {
 } from 'rxraft/coordination'
 import { refusalMessage, type FindMissingRight } from '../access/clientRights.ts'
 import type { Role } from '../../extensions/admin/access/rights.ts'
-import { watchPermission, type ClientService } from '../clients/clientService.ts'
+import type { ClientService } from '../clients/clientService.ts'
 import { afterDecision, type LeaderChecks } from '../clients/leaderChecks.ts'
 import { isForCoordination } from '../store/coordination.ts'
 import type { StoreNode } from '../store/types.ts'
@@ -66,10 +66,9 @@ export function withCoordination(
       // The option `watch` checks the form of the topic.
       const { type, name } = Object(topic[1]) as Record<string, unknown>
       // The name of a process is a random one. The end of its watch reports its death, which is a write.
-      if (type === 'process') return watchPermission(lackFor(caller, 'write', []))
-      return watchPermission(
-        lackFor(caller, 'read', type === 'time' ? [] : [typeof name === 'string' ? name : '']),
-      )
+      if (type === 'process') return lackFor(caller, 'write', []) ?? true
+      const names = type === 'time' ? [] : [typeof name === 'string' ? name : '']
+      return lackFor(caller, 'read', names) ?? true
     },
   }
   return {

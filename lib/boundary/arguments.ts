@@ -6,14 +6,13 @@ export function findIgnored(
   values: readonly unknown[],
 ): string | undefined {
   const options = hasOptions && values[takes]
-  const isComparer = hasComparer && typeof options === 'function'
-  if (options !== undefined && options !== null && !isComparer) {
+  if (options !== undefined && options !== null) {
     if (typeof options !== 'object')
       return `ignores the ${typeof options} in the place of its options: give an object`
     if (options instanceof AbortSignal)
       return 'ignores the signal in the place of its options: write { signal }'
   }
-  const isEqual = hasOptions ? undefined : hasComparer && values[takes - 1]
+  const isEqual = hasComparer && values[takes - 1]
   // A listener passes a symbol, perhaps through the application's wrapper of a node.
   if (isEqual !== null && !['undefined', 'function', 'symbol'].includes(typeof isEqual))
     return `ignores the ${typeof isEqual} in the place of isEqual: give a function, or nothing`

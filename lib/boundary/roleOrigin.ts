@@ -5,6 +5,8 @@ import type { Term } from '../protocol/types.ts'
 /** What the work of a leader needs to know of its node, before it begins and after a failed call. */
 export interface RoleOrigin {
   readonly isStopping?: (() => boolean) | undefined
+  /** Emits before a stop or a failure refuses the first call, and at once from then on. */
+  readonly refusing$?: Observable<unknown> | undefined
   /** Emits once no later role is on its way from the node's thread. A node in this thread has none. */
   readonly upToDate$?: Observable<unknown> | undefined
   /**

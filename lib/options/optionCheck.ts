@@ -3,28 +3,21 @@ import { ConfigError } from '../protocol/errors.ts'
 /** The names of the options of each call, with spaces between them. */
 export type OptionNames = Readonly<Record<string, string>>
 
-/** Warns once of each option that the call would ignore. If `isStrict`, throws `ConfigError` instead. */
-export type OptionCheck<Call> = (
-  call: Call,
-  options: object | undefined,
-  isStrict?: boolean,
-) => void
+/** Throws `ConfigError` for an option that the call lacks, and names the right one. */
+export type OptionCheck<Call> = (call: Call, options: object | undefined) => void
 
 /** An option of calls that create something. */
 export interface StrictOption {
-  /** `true` throws `ConfigError` for an unknown option. Default: one warning with the right spelling. */
+  /** Has an effect only on a node. This call makes all its checks with or without it. */
   readonly strict?: boolean
 }
 
-/** Data in the place of options can have any number of names, so each call warns of this many. */
-const MAX_WARNINGS = 100
-
 /**
- * Creates the check that rxraft's own calls make, for adapters and libraries on top of it.
+ * Creates the check that each call makes of its options.
  *
  * ```ts
  * const checkNames = optionCheck({ bucket: 'region prefix' })
- * checkNames('bucket', { Region: 'eu' }) // rxraft: bucket ignores the option "Region": write region
+ * checkNames('bucket', { Region: 'eu' }) // throws ConfigError: … write region
  * ```
  *
  * @param synonyms The right names for each name that users know from elsewhere.
@@ -36,26 +29,19 @@ export function optionCheck<Names extends OptionNames>(
   hints: OptionNames = {},
 ): OptionCheck<keyof Names & string> {
   const known = new Map(Object.entries(names).map(([call, list]) => [call, list.split(/\s+/)]))
-  const warnings = new Map<string, Set<string>>()
-  return (call, options, isStrict = false) => {
+  return (call, options) => {
     if (typeof options !== 'object' || options === null) return
     const own = known.get(call)!
     for (const option in options) {
       if (own.includes(option)) continue
       if (!Object.hasOwn(options, option) || Reflect.get(options, option) === undefined) continue
-      const problem = `${call} ignores the option ${JSON.stringify(option)}`
-      const warned = warnings.get(call) ?? new Set()
-      if (!isStrict && (warned.has(problem) || warned.size >= MAX_WARNINGS)) continue
       const meant = [
         option,
         ...(Object.hasOwn(synonyms, option) ? synonyms[option]!.split(' ') : []),
       ]
-      const advice =
-        adviceFor(meant, own, known) ??
-        [hints[call], `it has ${own.join(', ')}`].filter(Boolean).join('; ')
-      if (isStrict) throw new ConfigError(`an option of ${call}`, option, `a known one: ${advice}`)
-      warnings.set(call, warned.add(problem))
-      console.warn(`rxraft: ${problem}: ${advice}`)
+      const left = own[0] ? `remove it, or write one of ${own.join(', ')}` : 'remove it'
+      const advice = adviceFor(meant, own, known) ?? [hints[call], left].filter(Boolean).join('; ')
+      throw new ConfigError(`an option of ${call}`, option, `a known one: ${advice}`)
     }
   }
 }

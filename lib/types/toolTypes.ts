@@ -92,7 +92,7 @@ export interface NodeTools {
   report(code: string, message: string): void
   /** When the cluster was restored from a backup, in ms since 1970. Each election since then adds about 1 ms. */
   restoredAt(): number | undefined
-  /** The level of `seal` that this server has applied. In a marble test, at most the level that its own `seal` was called with. */
+  /** The level of `seal` that this server has applied. */
   level(): number
   /** Says whether the cluster has schedules, for `status.seal`. The node subscribes only if a seal could correct them. */
   reportUse(use: 'schedules', isUsed$: Observable<boolean>): void

@@ -94,7 +94,7 @@ export async function verifyBackup(
   backup: BackupSource,
   options: ReadBackupOptions = {},
 ): Promise<BackupSummary> {
-  checkNames('verifyBackup', options, options.strict)
+  checkNames('verifyBackup', options)
   const reader = new BackupReader(backup, options)
   try {
     await reader.header()

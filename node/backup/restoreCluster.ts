@@ -71,7 +71,7 @@ export async function restoreCluster(storage: Storage, options: Options): Promis
 function checkOptions(storage: Storage, options: Options): void {
   if (typeof storage !== 'function')
     throw new ConfigError('storage', storage, "a storage, such as file('./data/a')")
-  checkNames('restoreCluster', options, options.strict)
+  checkNames('restoreCluster', options)
   const { id, members = [id] } = options
   if ('backup' in options && id === undefined && options.members === undefined) return
   if (!isId(id)) throw new ConfigError('id', id, 'a non-empty string')

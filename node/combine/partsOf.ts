@@ -122,7 +122,7 @@ export function partsOf<P extends Parts>(
       read: (query, options) => readOf(innerOf(node, 'query'))(wrap(query), options),
       commits$: narrow(commits$),
     }
-    const guarded = boundary?.guard(nodeOwner(boundary), PART_ROWS, part) ?? part
+    const guarded = boundary?.guard(nodeOwner(), PART_ROWS, part) ?? part
     return Object.assign(guarded, { [PART]: linkTo(node, { wrap, narrow }) })
   }
   return Object.fromEntries(names.map((name) => [name, partOf(name)]))

@@ -66,7 +66,7 @@ export function defineMachine<
   >,
 ): DefinedMachine<S, ReducerCalls<H>, Calls<Q>, S, AnyClock<HasClock>>
 export function defineMachine(options: object): object {
-  checkNames('defineMachine', options, true)
+  checkNames('defineMachine', options)
   const definition = Object(options) as MachineDefinition<unknown, unknown, unknown, boolean>
   const { commands: table, queries, version: given, ...passed } = definition
   const commands = commandTable(table)

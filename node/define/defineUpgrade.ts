@@ -101,7 +101,7 @@ export function defineUpgrade<
   AnyClock<HasClock, HadClock>
 >
 export function defineUpgrade(given: object, options: object): object {
-  checkNames('defineUpgrade', options, true)
+  checkNames('defineUpgrade', options)
   const [previous, next] = [given as Previous, Object(options) as Next]
   const earlier = checkUpgrade(previous, next)
   const { version, snapshot, restore } = next

@@ -202,8 +202,6 @@ const refused = [
   ['tools/rig/a.ts', `import { a } from '../bench/a.ts'`, 'bench/a.ts'],
   ['tools/sim/a.ts', `import { a } from '../../spec/a.ts'`, 'spec/a.ts'],
   ['spec/a.ts', `import { spawn } from 'node:child_process'`, 'rig/child.ts'],
-  ['lib/protocol/a.ts', `state.config.behavioursUpTo`, 'behaviours.ts'],
-  ['node/a.ts', `protocol.shortcuts`, 'behaviours.ts'],
   ['lib/support/monotonic.ts', `Date.now()`, "'Date'"],
 ] as const
 

@@ -1,6 +1,6 @@
 import ts from 'typescript'
 import { importNameOf, LIBRARY } from '../../tools/build/entries.ts'
-import { isDeprecated, standingOf } from '../../tools/build/standing.ts'
+import { isInternal } from '../../tools/build/standing.ts'
 
 /** The compiler calls a destructured parameter `__0`. */
 const OPTIONS_PARAMETER = /^(options|definition|plan|simulation|__\d)$/
@@ -27,9 +27,7 @@ const propertiesOf = (checker: ts.TypeChecker, type: ts.Type): ts.Symbol[] =>
     : checker.getPropertiesOfType(type).filter(isOurs)
 
 function optionsIn(checker: ts.TypeChecker, types: readonly ts.Type[]): string[] {
-  const names = types
-    .flatMap((type) => propertiesOf(checker, type))
-    .map((it) => (isDeprecated(checker, it) ? `${it.name}(deprecated)` : it.name))
+  const names = types.flatMap((type) => propertiesOf(checker, type)).map((it) => it.name)
   return [...new Set(names)].sort()
 }
 
@@ -79,9 +77,8 @@ export function surfaceOf(program: ts.Program, entry: string, source: string): s
       .flatMap((it) => targetOf(checker, it).declarations ?? []),
   )
   const linesOf = (kind: string, symbol: ts.Symbol): string[] => {
-    const standing = standingOf(checker, entry, symbol)
     const head = `  ${kind} ${symbol.name}`
-    if (standing !== 'public') return [`${head} (${standing})`]
+    if (isInternal(entry, symbol.name)) return [`${head} (internal)`]
     return [head, ...optionLines(checker, symbol, listed)]
   }
   const symbols = exportsIn(program, source).sort(byName)

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { latency } from '../../adapters/transport/memory.ts'
 import type { NodeId } from '../../lib/protocol/types.ts'
 import type { Cluster } from '../../extensions/testing/index.ts'
-import { cluster } from '../support/production.ts'
+import { cluster } from '../../extensions/testing/cluster.ts'
 
 const ids = ['a', 'b', 'c']
 

@@ -10,7 +10,7 @@ import { seeded } from '../../extensions/testing/index.ts'
 import { logOf } from '../lib/protocol/harness/entries.ts'
 import { append, heartbeat } from '../lib/protocol/harness/messages.ts'
 import { follower, leader, messagesOf, proposal } from '../lib/protocol/harness/server.ts'
-import { cluster } from '../support/production.ts'
+import { cluster } from '../../extensions/testing/cluster.ts'
 
 const appended = (match: number) => ({ type: 'appended', term: 1, match }) as const
 

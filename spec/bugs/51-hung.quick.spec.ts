@@ -5,7 +5,7 @@ import { latency, network } from '../../adapters/transport/memory.ts'
 import type { DiskRequest } from '../../lib/protocol/storage.ts'
 import type { NodeId } from '../../lib/protocol/types.ts'
 import type { Storage, Transport } from '../../lib/types/adapterTypes.ts'
-import { raft } from '../support/production.ts'
+import { raft } from '../support/standIn.ts'
 
 interface Parts {
   readonly storage?: Storage

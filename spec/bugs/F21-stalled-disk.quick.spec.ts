@@ -4,7 +4,7 @@ import { nodeFileSystem, type FileSystem } from '../../adapters/disk/fileSystem.
 import { fileStorage } from '../../adapters/storage/file/storage.ts'
 import type { NodeId } from '../../lib/protocol/types.ts'
 import { temporaryDirectories } from '../adapters/storage/directories.ts'
-import { cluster } from '../support/production.ts'
+import { cluster } from '../../extensions/testing/cluster.ts'
 
 const directory = temporaryDirectories()
 

@@ -4,7 +4,7 @@ import { ConfigError } from '../../lib/protocol/errors.ts'
 import { isQuorum, reachedByQuorum } from '../../lib/protocol/quorum.ts'
 import { raft } from '../../node/raft.ts'
 import { Server, configOf } from '../lib/protocol/harness/server.ts'
-import { cluster } from '../support/production.ts'
+import { cluster } from '../../extensions/testing/cluster.ts'
 
 const machine = { initial: 0, apply: (n: number) => [n, n] as const }
 

@@ -41,21 +41,21 @@ describe.each(['0.1', '0.5'] as const)('a client of %s', (release) => {
     expect(await traces(sites.all[0]!.node)).toEqual(before)
   })
 
-  it.each([
-    ['`oldClient`', { allow: { ...ALL, oldClient: yes } }],
-    ['the deprecated checks', { checkCommand: () => undefined, checkCommits: () => undefined }],
-  ])('keeps its session with %s when a response is lost', async (_, options) => {
-    const sites = await TestCluster.open('a', options)
-    const wire = await Wire.to(sites.addresses[0]!)
-    const { add } = clientOf(await libraryOf(release), [wire.address])
-    await add(1)
-    wire.isDeaf = true
-    const second = add(1)
-    await eventually(() => sites.all[0]!.node.history(1).length === 2)
-    wire.isDeaf = false
-    wire.cut()
-    expect([await second, await add(1)]).toEqual(['counted to 2', 'counted to 3'])
-  })
+  it.each([['`oldClient`', { allow: { ...ALL, oldClient: yes } }]])(
+    'keeps its session with %s when a response is lost',
+    async (_, options) => {
+      const sites = await TestCluster.open('a', options)
+      const wire = await Wire.to(sites.addresses[0]!)
+      const { add } = clientOf(await libraryOf(release), [wire.address])
+      await add(1)
+      wire.isDeaf = true
+      const second = add(1)
+      await eventually(() => sites.all[0]!.node.history(1).length === 2)
+      wire.isDeaf = false
+      wire.cut()
+      expect([await second, await add(1)]).toEqual(['counted to 2', 'counted to 3'])
+    },
+  )
 })
 
 /** Three servers of a release, each of which can be replaced by one of today. */

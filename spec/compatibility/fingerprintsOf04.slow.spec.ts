@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url'
 import type { Status, Storage } from 'rxraft'
 import { memory } from 'rxraft/storage/memory'
-import { VirtualClock } from 'rxraft/testing'
+import { VirtualClock } from '../../tools/simulator/time/virtualClock.ts'
 import { network } from 'rxraft/transport/memory'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { importWithDriver } from '../e2e/oldSqlite.ts'

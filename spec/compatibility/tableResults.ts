@@ -38,7 +38,7 @@ export function start(series: Series, place: Place) {
       const consuming = results$.subscribe()
       while (node.consumerStatus().length === 0) await node.promises.session()
       // A position at the start would keep the whole log, and a new server would need no snapshot.
-      await firstValueFrom(node.status$.pipe(filter(() => node.consumers()['mailer']! > 1)))
+      await firstValueFrom(node.status$.pipe(filter(() => node.consumerStatus()[0]!.position > 1)))
       consuming.unsubscribe()
     },
     /** Sends the same requests each time. */

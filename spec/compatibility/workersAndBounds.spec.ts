@@ -1,8 +1,7 @@
 import { firstValueFrom, NEVER } from 'rxjs'
 import { latency } from 'rxraft/transport/memory'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { VirtualClock } from '../../extensions/testing/simulation/time/virtualClock.ts'
-import { asInProduction } from '../support/production.ts'
+import { VirtualClock } from '../../tools/simulator/time/virtualClock.ts'
 import * as NEW from '../extensions/admin/release.ts'
 import { loadRelease } from '../extensions/admin/support.ts'
 import { record } from '../extensions/coordination/world.ts'
@@ -30,7 +29,7 @@ async function clusterOf(first: typeof NEW, ms = 1, machineOf = onlyCoordination
       electionTimeout: [300, 600],
       heartbeat: 100,
       random: () => 'abc'.indexOf(id) / 3,
-      ...asInProduction(release === NEW),
+      ...(release !== NEW && { shortcuts: true, [Symbol.for('rxraft.allBehaviours')]: true }),
     } as never)
     return parts.coordinate(node, { timeout: 4000 })
   }

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { isPromise } from 'node:util/types'
-import { VirtualClock } from 'rxraft/testing'
+import { VirtualClock } from '../../tools/simulator/time/virtualClock.ts'
 
 const STEP_MS = 10
 const LIMIT_MS = 30_000

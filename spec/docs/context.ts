@@ -96,7 +96,7 @@ ${code}`,
   marbles: (code) => `import { deepStrictEqual } from 'node:assert'
 import { map } from 'rxjs'
 import { TestScheduler } from 'rxjs/testing'
-import { cluster, expectLeader, expectStream, productionCluster } from 'rxraft/testing'
+import { cluster, expectLeader, expectStream } from 'rxraft/testing'
 ${code.match(IMPORT)?.join('\n') ?? ''}
 new TestScheduler(deepStrictEqual).run(({ hot }) => {${code.replace(IMPORT, '')}\n})`,
 }

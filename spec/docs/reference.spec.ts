@@ -66,7 +66,6 @@ describe('docs/reference/options.md', () => {
   it('lists every option', () => {
     const missing = exported.flatMap(({ name, members }) =>
       members
-        .filter((member) => ts.getJSDocDeprecatedTag(member) === undefined)
         .map((member) => member.name!.getText())
         .filter((option) => !sections.some((text) => text.includes(`\`${option}\``)))
         .map((option) => `${name.text}.${option}`),

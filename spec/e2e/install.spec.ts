@@ -279,7 +279,7 @@ import { file } from 'rxraft/storage/file'
 import { tcp } from 'rxraft/transport/tcp'
 import { connect } from 'rxraft/client'
 import { serveClients } from 'rxraft/client/server'
-import { simulate } from 'rxraft/testing'
+import { simulate } from '../../tools/simulator/simulate.ts'
 export const node: RaftNode<number, string> = raft({
   id: 'a',
   machine: { initial: 0, apply: (n: number, by: number) => [n + by, 'counted'] as const },

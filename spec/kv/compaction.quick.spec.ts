@@ -1,5 +1,5 @@
 import { BehaviorSubject, interval, map, of, timer } from 'rxjs'
-import { VirtualClock } from 'rxraft/testing'
+import { VirtualClock } from '../../tools/simulator/time/virtualClock.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import type { LimitUsage } from '../../extensions/admin/limitUsage.ts'
 import { compactNearLimit } from '../../kv/limits/compaction.ts'

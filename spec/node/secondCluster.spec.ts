@@ -5,10 +5,10 @@ import { memory, memoryDisk, type MemoryDisk } from 'rxraft/storage/memory'
 import { network } from 'rxraft/transport/memory'
 import { pack } from '../../lib/protocol/batch.ts'
 import { encodeMembers, initialConfiguration } from '../../lib/protocol/members.ts'
-import { Prng } from '../../extensions/testing/simulation/profile/prng.ts'
-import { VirtualClock } from '../../extensions/testing/simulation/time/virtualClock.ts'
+import { Prng } from '../../extensions/testing/prng.ts'
+import { VirtualClock } from '../../tools/simulator/time/virtualClock.ts'
 import { counter } from '../extensions/replica/support.ts'
-import { raft } from '../support/production.ts'
+import { raft } from '../support/standIn.ts'
 
 const ABC = ['a', 'b', 'c']
 

@@ -5,7 +5,7 @@ import { commitsFrom } from '../../operators/commitsFrom.ts'
 import type { Applied, Commit, RaftNode } from '../../lib/types/node.ts'
 import { propose } from '../../operators/propose.ts'
 import { journal, marbles, three, write } from '../node/scenarios/support.ts'
-import { raft } from '../support/production.ts'
+import { raft } from '../support/standIn.ts'
 
 type Source = Pick<RaftNode<string, unknown>, 'commits$' | 'restored$' | 'history'>
 
@@ -163,7 +163,7 @@ describe('commitsFrom on a server', () => {
       const lateFrom = '     -----------------------^'
       const other = by({
         production: '        ---------------x-------y----z----|',
-        asReleased: '        -------------------x-------y----z|',
+        noShortcut: '        -------------------x-------y----z|',
       })
       const servers = three(scheduler)
       const said = (id: string) =>
@@ -183,7 +183,7 @@ describe('commitsFrom on a server', () => {
       const restart$ = hot(' -------------------------c-------')
       const commits = by({
         production: '        ---------------x----------x------|',
-        asReleased: '        -------------------x--------x----|',
+        noShortcut: '        -------------------x--------x----|',
       })
       const servers = three(scheduler, { crash$, restart$ })
       const said$ = servers.watch('c', (node) => commitsFrom(node, 1))

@@ -7,8 +7,8 @@ export class FakeNode {
   readonly id = 'a'
   readonly #leader$ = new BehaviorSubject<Leader | undefined>(undefined)
   readonly leader$: Observable<Leader | undefined> = this.#leader$
-  readonly #room$ = new Subject<void>()
-  readonly room$: Observable<void> = this.#room$
+  readonly #drain$ = new Subject<void>()
+  readonly drain$: Observable<void> = this.#drain$
   readonly submitted: [command: string, settle: SubmitObserver<string>][] = []
 
   submit(command: string, settle: SubmitObserver<string>): void {
@@ -22,16 +22,16 @@ export class FakeNode {
 
   /** What was too much may be tried again. */
   makeRoom(): void {
-    this.#room$.next()
+    this.#drain$.next()
   }
 
   get isHopedFor(): boolean {
-    return this.#room$.observed
+    return this.#drain$.observed
   }
 
   stop(): void {
     this.#leader$.complete()
-    this.#room$.complete()
+    this.#drain$.complete()
   }
 
   crash(error: Error): void {

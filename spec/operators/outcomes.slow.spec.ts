@@ -1,7 +1,7 @@
 import { map, take, timer } from 'rxjs'
 import type { RaftError } from 'rxraft'
 import { propose, query, type ValueOutcome } from 'rxraft/operators'
-import { expectStream, network, productionCluster } from 'rxraft/testing'
+import { expectStream, network, cluster } from 'rxraft/testing'
 import { describe, expect, it } from 'vitest'
 import { account, bank, collect } from '../node/streams/support.ts'
 import { FakeNode } from './fakes.ts'
@@ -39,7 +39,7 @@ describe.each([
     ['query', reads],
   ])('%s goes on after a refused value', (name, expected) => {
     marbles(({ hot }) => {
-      const servers = productionCluster(3, { machine, ...(cut && { partitions$: network(cut) }) })
+      const servers = cluster(3, { machine, ...(cut && { partitions$: network(cut) }) })
       const node = servers.node(id)
       const operator =
         name === 'propose'

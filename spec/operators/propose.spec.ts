@@ -11,7 +11,7 @@ import type { Leader, RaftNode } from '../../lib/types/node.ts'
 import { propose } from '../../operators/propose.ts'
 import { FakeNode } from './fakes.ts'
 import { marbles, uncaughtDuring } from './support.ts'
-import { raft } from '../support/production.ts'
+import { raft } from '../support/standIn.ts'
 
 type Proposer = Pick<RaftNode<string, string>, 'leader$' | 'drain$' | 'submit'>
 

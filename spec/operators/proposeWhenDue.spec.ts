@@ -1,7 +1,7 @@
 import { BehaviorSubject, map, NEVER, of, startWith, timer, type Observable } from 'rxjs'
 import { defineMachine, type NodeOf } from 'rxraft'
 import { proposeWhenDue } from 'rxraft/operators'
-import { expectStream, network, productionCluster } from 'rxraft/testing'
+import { expectStream, network, cluster } from 'rxraft/testing'
 import { describe, expect, it } from 'vitest'
 import { bank, collect } from '../node/streams/support.ts'
 import { marbles } from './support.ts'
@@ -29,7 +29,7 @@ describe('proposeWhenDue in a marble test', () => {
     { event: 'a stop during its command', stopAt: 26, a: '35ms |', b: '57ms x 22ms |' },
   ])('proposes only on the leader, with $event', ({ cut, stopAt, a, b }) => {
     marbles(() => {
-      const servers = productionCluster(3, { machine, ...(cut && { partitions$: network(cut) }) })
+      const servers = cluster(3, { machine, ...(cut && { partitions$: network(cut) }) })
       if (stopAt) timer(stopAt).subscribe(() => void servers.node('a').stop())
       expectStream(sweeps(servers.node('a'))).toBe(a)
       expectStream(sweeps(servers.node('b'))).toBe(b)
@@ -41,15 +41,11 @@ describe('proposeWhenDue in a marble test', () => {
     initial: 5,
     commands: { sweep: (left) => [left - 1, 'x'] },
   })
-  const SLOWING = '27ms x 11ms x 21ms x 41ms x 81ms x 14ms |'
 
-  it.each([
-    [{}, SLOWING],
-    [{ behavesLike: '0.8' }, SLOWING],
-    [{ behavesLike: '0.9' }, '27ms x 11ms x 11ms x 11ms x 11ms x 124ms |'],
-  ] as const)('has the columns of its release for batches, with %j', (options, diagram) => {
+  it('does not slow down while each batch changes the state', () => {
+    const diagram = '27ms x 11ms x 11ms x 11ms x 11ms x 124ms |'
     marbles(() => {
-      const servers = productionCluster(3, { machine: batches, ...options })
+      const servers = cluster(3, { machine: batches })
       const node = servers.node('a')
       const due$ = node.select((left) => (left > 0 ? 25 : undefined))
       expectStream(due$.pipe(proposeWhenDue(node, { type: 'sweep' }))).toBe(diagram)

@@ -15,7 +15,7 @@ import { NotLeader, Overloaded, Stopped, Timeout } from '../../lib/protocol/erro
 import type { QueryOptions, RaftNode } from '../../lib/types/node.ts'
 import { query } from '../../operators/query.ts'
 import { journal, marbles, three } from '../node/scenarios/support.ts'
-import { raft } from '../support/production.ts'
+import { raft } from '../support/standIn.ts'
 
 type Asked = Pick<RaftNode<never, never, string, string>, 'query' | 'drain$'>
 
@@ -166,7 +166,7 @@ describe('query on the servers of a cluster', () => {
       const toOther = ' -----------------------q-------|'
       const byOther = by({
         production: '   -------------------------w-----|',
-        asReleased: '   ---------------------------w---|',
+        noShortcut: '   ---------------------------w---|',
       })
       const stale = '   -----------------------w-------|'
       const end = '     --------------------------------|'
@@ -191,7 +191,7 @@ describe('query on the servers of a cluster', () => {
       const stale = '   ---------------(o|)'
       const fresh = by({
         production: '   -----------------(x|)',
-        asReleased: '   -------------------(x|)',
+        noShortcut: '   -------------------(x|)',
       })
       const end = '     ------------------------|'
       const servers = three(scheduler)

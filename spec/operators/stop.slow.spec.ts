@@ -11,7 +11,7 @@ import {
 } from 'rxjs'
 import { Stopped, type RaftNode } from 'rxraft'
 import { propose, query, whileLeader } from 'rxraft/operators'
-import { expectStream, productionCluster } from 'rxraft/testing'
+import { expectStream, cluster } from 'rxraft/testing'
 import { describe, expect, it } from 'vitest'
 import { Fleet } from '../../tools/sim/replicas/fleet.ts'
 import { account, bank, collect } from '../node/streams/support.ts'
@@ -43,7 +43,7 @@ describe.each(Object.entries(FORMS))('whileLeader on %s', (_, form) => {
     it.each(Object.entries(CALLS))('while it calls %s', (_, call) => {
       const endings: unknown[] = []
       marbles(() => {
-        const servers = productionCluster(3, { machine: account })
+        const servers = cluster(3, { machine: account })
         const a = servers.node('a')
         form(a, () => interval(1).pipe(mergeMap(() => call(a)))).subscribe({
           error: (error: unknown) => endings.push(error),
@@ -78,7 +78,7 @@ describe.each(Object.entries(FORMS))('whileLeader on %s', (_, form) => {
 
 it("the leader's work goes on while a stop waits for a task, and then moves to the next leader", () => {
   marbles(() => {
-    const servers = productionCluster(3, {
+    const servers = cluster(3, {
       machine: { initial: 0, apply: (_: number, __: number) => [0, 'x'] as const },
     })
     const [a, b] = [servers.node('a'), servers.node('b')]

@@ -47,6 +47,7 @@ export const protocol = (voters: readonly NodeId[] = ['a', 'b', 'c']): ProtocolC
   electionTimeoutMin: 3,
   electionTimeoutMax: 6,
   isAdaptive: false,
+  shortcuts: true,
   preVote: true,
   checkQuorum: true,
   diskStall: Infinity,

@@ -33,7 +33,7 @@ import {
   whileLeader,
 } from 'rxraft/operators'
 import { replicaInMemory } from 'rxraft/replica'
-import { expectStream, network, productionCluster } from 'rxraft/testing'
+import { expectStream, network, cluster } from 'rxraft/testing'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { eventually } from '../../tools/rig/eventually.ts'
 import { TestCluster } from '../adapters/client/harness.ts'
@@ -70,7 +70,7 @@ async function expectOwnContexts(...calls: Observable<unknown>[]): Promise<void>
 it('the operators follow a part on a follower through an election and a stop', () => {
   marbles(({ hot }) => {
     const pair = combine({ left: counter, right: counter })
-    const servers = productionCluster(3, { machine: pair, partitions$: network('30ms (a|bc)') })
+    const servers = cluster(3, { machine: pair, partitions$: network('30ms (a|bc)') })
     const { right } = partsOf(servers.node('b'), pair)
     const digit = map<number, string>(String)
     timer(60).subscribe(() => void servers.node('b').stop())

@@ -6,12 +6,12 @@ import type { NodeId } from '../../lib/protocol/types.ts'
 import type { RaftNode, RaftOptions, Storage } from '../../node/main.ts'
 import type { Failure } from '../../extensions/testing/cluster.ts'
 import { TestServer } from '../../extensions/testing/server.ts'
-import { VirtualClock } from '../../extensions/testing/simulation/time/virtualClock.ts'
-import { raft } from './production.ts'
+import { VirtualClock } from '../../tools/simulator/time/virtualClock.ts'
+import { raft } from './standIn.ts'
 
 type Options<S, C, R, Q, A> = Omit<RaftOptions<S, C, R, Q, A>, 'id'>
 
-/** Servers in virtual time, with the behaviours of production. Unlike those of `cluster()`, each has options of its own at each start. */
+/** Servers in virtual time. Unlike those of `cluster()`, each has options of its own at each start. */
 export class VirtualCluster<S, C, R, Q = never, A = never> {
   readonly #failures$ = new Subject<Failure>()
   /** Without a subscriber, a failure is an unhandled error. */

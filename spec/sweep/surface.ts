@@ -7,7 +7,6 @@ import { World } from './world/world.ts'
 /** The members that need no cell, by their reason. */
 const WITHOUT_CELLS: Record<string, string> = {
   'is data': 'node.id node.codec node.scheduler',
-  'is another name of drain$': 'node.room$',
   'serves rxraft/admin, whose specs test it': 'node.tools',
   'starts each world, and the habit "disconnect in next" ends it': 'node.connect',
   'only leads to an owner with rows': `node.promises lock.promises

@@ -1,13 +1,10 @@
 import { concatMap } from 'rxjs'
 import type { Message } from '../../lib/protocol/messages.ts'
 import type { Millis, NodeId, Term } from '../../lib/protocol/types.ts'
-import { Prng } from '../../extensions/testing/simulation/profile/prng.ts'
-import type { StoreOptions } from '../../extensions/testing/simulation/workload/store.ts'
-import { MembershipTracker } from '../../extensions/testing/simulation/members/membershipTracker.ts'
-import {
-  SimulatedCluster,
-  type ClusterObserver,
-} from '../../extensions/testing/simulation/simulatedCluster.ts'
+import { Prng } from '../../extensions/testing/prng.ts'
+import type { StoreOptions } from '../simulator/workload/store.ts'
+import { MembershipTracker } from '../simulator/members/membershipTracker.ts'
+import { SimulatedCluster, type ClusterObserver } from '../simulator/simulatedCluster.ts'
 
 /** Minimum and maximum, in ms. */
 export type Range = readonly [min: Millis, max: Millis]

@@ -17,7 +17,7 @@ import {
   type Reflection,
 } from 'typedoc'
 import { importNameOf, LIBRARY } from './entries.ts'
-import { standingOf } from './standing.ts'
+import { isInternal } from './standing.ts'
 
 const { values, positionals } = parseArgs({
   options: { check: { type: 'boolean' }, index: { type: 'string' }, manual: { type: 'string' } },
@@ -71,7 +71,7 @@ typedoc.converter.on(Converter.EVENT_CREATE_DECLARATION, (context, entry) => {
   entry.comment = new Comment([{ kind: 'text', text: PURPOSES.get(entry.name) ?? '' }])
   const names = context.checker
     .getExportsOfModule(symbol)
-    .filter((it) => standingOf(context.checker, key, it) === 'public')
+    .filter((it) => !isInternal(key, it.name))
     .map(({ name }) => name)
   exported.set(entry, names)
 })

@@ -211,7 +211,7 @@ function roleWithoutTimes({ role, config }: State): Role {
   const progress = role.progress.map((one): Progress => ({
     ...one,
     contact: RECENT,
-    sentCommit: config.shortcuts === true ? one.sentCommit : 0,
+    sentCommit: config.shortcuts ? one.sentCommit : 0,
     ackedCommit: 0,
   }))
   return { ...role, progress, lastHeartbeat: RECENT, commitUnsentSince: undefined }

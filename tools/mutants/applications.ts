@@ -1,4 +1,4 @@
-import { NO_BUG } from '../../extensions/testing/simulation/application/world.ts'
+import { NO_BUG } from '../simulator/application/world.ts'
 import type { Mutant } from './mutant.ts'
 import { calm } from './settings.ts'
 

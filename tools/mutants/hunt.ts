@@ -2,9 +2,9 @@
  * Runs seeds, in a process of its own, until one reports a violation: the argument is a {@link Hunt} and
  * the last line of the output a {@link Catch}, or `null` when every seed passed.
  */
-import { simulateApplication } from '../../extensions/testing/simulation/application/applicationRun.ts'
-import { presets } from '../../extensions/testing/simulation/application/presets.ts'
-import { simulate } from '../../extensions/testing/simulation/simulate.ts'
+import { simulateApplication } from '../simulator/application/applicationRun.ts'
+import { presets } from '../simulator/application/presets.ts'
+import { simulate } from '../simulator/simulate.ts'
 import { failures, scenarios } from '../sim/replicas/runs.ts'
 import { simulateEverything } from '../sim/everything.ts'
 import type { Setting } from './mutant.ts'

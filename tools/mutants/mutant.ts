@@ -1,9 +1,9 @@
-import type { Administration } from '../../extensions/testing/simulation/members/adminWorkload.ts'
-import type { Preset } from '../../extensions/testing/simulation/application/presets.ts'
-import type { ChaosOptions } from '../../extensions/testing/simulation/faults/chaos.ts'
-import type { EarlierCluster } from '../../extensions/testing/simulation/disk/earlierCluster.ts'
-import type { StoreOptions } from '../../extensions/testing/simulation/workload/store.ts'
-import type { Workload } from '../../extensions/testing/simulation/workload/workload.ts'
+import type { Administration } from '../simulator/members/adminWorkload.ts'
+import type { Preset } from '../simulator/application/presets.ts'
+import type { ChaosOptions } from '../simulator/faults/chaos.ts'
+import type { EarlierCluster } from '../simulator/disk/earlierCluster.ts'
+import type { StoreOptions } from '../simulator/workload/store.ts'
+import type { Workload } from '../simulator/workload/workload.ts'
 
 /** A line of `docs/internals/known-bugs.md` or a row of `docs/internals/faults.md`. */
 export type Known = `bug ${number}` | `F${number}`

@@ -1,6 +1,6 @@
-import type { Bug } from '../../extensions/testing/simulation/application/books.ts'
-import type { Preset } from '../../extensions/testing/simulation/application/presets.ts'
-import { NO_BUG } from '../../extensions/testing/simulation/application/world.ts'
+import type { Bug } from '../simulator/application/books.ts'
+import type { Preset } from '../simulator/application/presets.ts'
+import { NO_BUG } from '../simulator/application/world.ts'
 import type { Mutant, Setting } from './mutant.ts'
 import { calm } from './settings.ts'
 
@@ -74,8 +74,8 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
     name: 'replay-ends-at-heartbeat',
     defect: 'The commands that a server has missed do not count as its replay.',
     file: 'lib/protocol/additions/health/readiness.ts',
-    find: "uses(config, 'catchUpRead')",
-    replace: 'false',
+    find: "return catchUp === 'unheard'\n",
+    replace: 'return false\n',
     setting: together({}),
   },
   {

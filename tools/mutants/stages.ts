@@ -16,7 +16,7 @@ const OF_CLUSTERS = [
   'operators/',
   'bugs/',
   'node/',
-  'extensions/testing/simulation/',
+  'tools/simulator/',
   'tools/sim/',
 ]
 

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Request, Response } from '../../extensions/testing/checkers/observation.ts'
+import type { Request, Response } from '../simulator/checkers/observation.ts'
 import { seeded } from '../../extensions/testing/seeded.ts'
 import type { BalancedStore } from './balancer.ts'
 import type { Fleet } from './fleet.ts'

@@ -1,5 +1,5 @@
-import type { Operation } from '../../extensions/testing/checkers/linearizability/operation.ts'
-import type { Request, Response } from '../../extensions/testing/checkers/observation.ts'
+import type { Operation } from '../simulator/checkers/linearizability/operation.ts'
+import type { Request, Response } from '../simulator/checkers/observation.ts'
 import type { BoundedRead, Write } from './operations.ts'
 
 /** The result of one attempt, with the index of a write that took effect. */

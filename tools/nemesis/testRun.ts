@@ -1,6 +1,6 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { linearizable } from '../../extensions/testing/checkers/linearizability/linearizability.ts'
+import { linearizable } from '../simulator/checkers/linearizability/linearizability.ts'
 import { audit, unreportedShare } from './audit.ts'
 import { BalancedStore, startBalancer } from './balancer.ts'
 import { staleReads } from './boundedReads.ts'

@@ -2,14 +2,11 @@ import { memory, memoryDisk, type MemoryDisk } from '../../adapters/storage/memo
 import type { Index, Millis, NodeId } from '../../lib/protocol/types.ts'
 import { verifyBackup } from '../../node/backup/format.ts'
 import { restoreCluster } from '../../node/backup/restoreCluster.ts'
-import type { SimulatedDisk } from '../../extensions/testing/simulation/disk/simulatedDisk.ts'
-import { messageOf } from '../../extensions/testing/simulation/recorder.ts'
-import type { ClusterRun } from '../../extensions/testing/simulation/application/clusterRun.ts'
-import {
-  copyHandled,
-  type Handled,
-} from '../../extensions/testing/simulation/application/consumers.ts'
-import type { Running } from '../../extensions/testing/simulation/application/stage.ts'
+import type { SimulatedDisk } from '../simulator/disk/simulatedDisk.ts'
+import { messageOf } from '../simulator/recorder.ts'
+import type { ClusterRun } from '../simulator/application/clusterRun.ts'
+import { copyHandled, type Handled } from '../simulator/application/consumers.ts'
+import type { Running } from '../simulator/application/stage.ts'
 
 export interface Backup {
   readonly chunks: readonly Uint8Array[]

@@ -1,4 +1,4 @@
-import type { Simulation } from '../../extensions/testing/simulation/simulate.ts'
+import type { Simulation } from '../simulator/simulate.ts'
 import type { Setting } from '../mutants/mutant.ts'
 
 /** Short runs of durable machines, dense in faults, with quick elections and small chunks. */

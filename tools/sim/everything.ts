@@ -1,15 +1,12 @@
 import { setImmediate } from 'node:timers/promises'
 import type { Millis } from '../../lib/protocol/types.ts'
-import {
-  ApplicationRun,
-  type RunOptions,
-} from '../../extensions/testing/simulation/application/applicationRun.ts'
-import type { ClusterRun } from '../../extensions/testing/simulation/application/clusterRun.ts'
-import { presets, type Preset } from '../../extensions/testing/simulation/application/presets.ts'
-import { serveEverywhere } from '../../extensions/testing/simulation/application/quietCluster.ts'
-import type { Script } from '../../extensions/testing/simulation/application/stage.ts'
-import type { Prng } from '../../extensions/testing/simulation/profile/prng.ts'
-import type { Report } from '../../extensions/testing/simulation/report.ts'
+import { ApplicationRun, type RunOptions } from '../simulator/application/applicationRun.ts'
+import type { ClusterRun } from '../simulator/application/clusterRun.ts'
+import { presets, type Preset } from '../simulator/application/presets.ts'
+import { serveEverywhere } from '../simulator/application/quietCluster.ts'
+import type { Script } from '../simulator/application/stage.ts'
+import type { Prng } from '../../extensions/testing/prng.ts'
+import type { Report } from '../simulator/report.ts'
 import { Backups, copyDisk, restoreDisks, type Backup } from './backups.ts'
 import { tables } from './tables.ts'
 

@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { FaultEvent } from '../../extensions/testing/simulation/faults/faults.ts'
-import { candidates } from '../../extensions/testing/simulation/shrink.ts'
-import type { Report } from '../../extensions/testing/simulation/simulate.ts'
+import type { FaultEvent } from '../simulator/faults/faults.ts'
+import { candidates } from '../simulator/shrink.ts'
+import type { Report } from '../simulator/simulate.ts'
 import { profiles, type Profile, type ProfileName, type Run } from './profiles.ts'
 
 /** Time limit for shrinking one seed, in real ms. */

@@ -1,9 +1,9 @@
 import {
   simulateApplication,
   type RunOptions as Run,
-} from '../../extensions/testing/simulation/application/applicationRun.ts'
-import { presets } from '../../extensions/testing/simulation/application/presets.ts'
-import { simulate, type Report } from '../../extensions/testing/simulation/simulate.ts'
+} from '../simulator/application/applicationRun.ts'
+import { presets } from '../simulator/application/presets.ts'
+import { simulate, type Report } from '../simulator/simulate.ts'
 import { databases, durableOptions } from './durable.ts'
 import { simulateEverything } from './everything.ts'
 

@@ -1,6 +1,6 @@
 import { connect, ignoreElements, map, merge, startWith, tap } from 'rxjs'
 import { rowsOf, Table } from '../../lib/table/index.ts'
-import type { Tables } from '../../extensions/testing/simulation/application/words.ts'
+import type { Tables } from '../simulator/application/words.ts'
 
 export const tables: Tables = {
   empty: Table.empty({ indexes: ['entry'] }),

@@ -1,4 +1,4 @@
-import type { Report } from '../../extensions/testing/simulation/simulate.ts'
+import type { Report } from '../simulator/simulate.ts'
 
 /** The part of a report that a worker sends to the main process. */
 export type Summary = Omit<Report, 'schedule' | 'trace'>

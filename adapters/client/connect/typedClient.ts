@@ -104,7 +104,7 @@ export interface LiveClient<Q, A> {
    * Errors with `Timeout` or `Unreachable` if it finds no server that is up to date within its `timeout`,
    * and with `InvalidRequest`, `ServerError` and `AuthenticationFailed`.
    */
-  liveQuery(query: Q, options?: LiveQueryOptions<A> | ((a: A, b: A) => boolean)): Observable<A>
+  liveQuery(query: Q, options?: LiveQueryOptions<A>): Observable<A>
 }
 
 /** What a client of `connect()` says of its connection. Your own implementations and mocks of `Client` do not need it. */
@@ -154,8 +154,7 @@ export interface TypedClient<C extends Call, Q extends Call>
   /** See {@link LiveClient.liveQuery}. Cold. */
   liveQuery<G extends Q['input']>(
     query: Checked<G, Q['input']>,
-    options?:
-      LiveQueryOptions<ResultFor<Q, G>> | ((a: ResultFor<Q, G>, b: ResultFor<Q, G>) => boolean),
+    options?: LiveQueryOptions<ResultFor<Q, G>>,
   ): Observable<ResultFor<Q, G>>
 }
 

@@ -28,7 +28,6 @@ const CLIENT_ROWS: RowsOf<WholeClient<never, never, never, never>> = {
     kind: 'stream',
     takes: 1,
     hasOptions: true,
-    hasComparer: true,
     instead: 'await client.read() instead',
   },
   connection$: { kind: 'stream', instead: false },
@@ -51,8 +50,7 @@ export function withBoundary<C, R, Q, A>(
   const boundary = new Boundary({ scheduler, strict })
   const owner: Owner = {
     name: 'client',
-    checkNames: (method, options) =>
-      checkClientNames(method as keyof typeof CLIENT_NAMES, options, strict),
+    checkNames: (method, options) => checkClientNames(method as keyof typeof CLIENT_NAMES, options),
     pause: RETRY_PAUSE,
   }
   const members: WholeClient<C, R, Q, A> = {

@@ -14,7 +14,7 @@ export interface AdminOptions {
   readonly prefix?: string
   /** Where to measure disk space. Default: the directory of the storage `file`. */
   readonly directory?: string
-  /** `true` throws `ConfigError` for an unknown option. Default: one warning. */
+  /** Has an effect only on a node. */
   readonly strict?: boolean
 }
 
@@ -24,7 +24,7 @@ const checkNames = optionCheck(
 )
 
 export function checkOptions(options: AdminOptions): void {
-  checkNames('admin', options, options.strict)
+  checkNames('admin', options)
   const { prefix = '', directory = '.' } = options
   if (typeof prefix !== 'string' || !/^(\/[^?#]*)?$/.test(prefix))
     throw new ConfigError('prefix', prefix, "a path such as '/raft'")

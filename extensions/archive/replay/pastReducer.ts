@@ -24,7 +24,7 @@ interface Calling {
 
 export const pastReducer: OpenPast = async (settings, { reader, header }, veto) => {
   const { machine, codec, maxConsumerLagBytes } = settings
-  const options = { versionCheck: new VersionCheck(machine), recordsForms: true }
+  const options = { versionCheck: new VersionCheck(machine) }
   const application = createApplication(
     machine,
     codec,

@@ -24,7 +24,7 @@ export class Lateness {
     private readonly skipsOverlaps = false,
   ) {}
 
-  /** Marble tests have earlier rules, and keep their columns. */
+  /** A cluster may still have earlier rules. */
   get #applies(): boolean {
     return allows(this.link.rules, 'missedUntilStart')
   }

@@ -24,7 +24,7 @@ export interface LimitReceipt extends LimitResult {
 }
 
 export async function limit(
-  { link, name, checkNames }: Pick<QueueContext, 'link' | 'name' | 'checkNames'>,
+  { link, name }: Pick<QueueContext, 'link' | 'name'>,
   options: LimitOptions,
 ): Promise<LimitReceipt> {
   check.rate(options, 'options')
@@ -46,7 +46,7 @@ export async function limit(
     const send$ = defer(() => send(login))
     return toPromise(isOwed ? link.afterUpgrade(send$, 'refunds') : of(false), options)
   }
-  const own = link.boundary.guard(ownerOf('receipt', checkNames), RECEIPT_ROWS, { refund })
+  const own = link.boundary.guard(ownerOf('receipt'), RECEIPT_ROWS, { refund })
   const plain = { allowed, left, retryAfter, resetAfter }
   return Object.defineProperty(plain, 'refund', { value: own.refund }) as LimitReceipt
 }

@@ -81,7 +81,7 @@ const HINTS = {
   add: 'jobs have no name, so call add(value, options)',
 }
 
-const checkNames = optionCheck(OPTIONS_OF, OUR_NAMES, HINTS)
+const checkOwn = optionCheck(OPTIONS_OF, OUR_NAMES, HINTS)
 const checkBulk = optionCheck(
   { addAll: OPTIONS_OF.addAll, 'each job': OPTIONS_OF['a job of addAll'] },
   OUR_NAMES,
@@ -113,13 +113,9 @@ const checkPlain = optionCheck(Object.fromEntries(PLAIN_CALLS.map((call) => [cal
   abortSignal: 'signal',
 })
 
-/** Checks the options of a call, by the name that its warnings have. */
-export type CheckNames = (call: string, options: object | undefined) => void
-
-export const createNameCheck =
-  (isStrict: boolean): CheckNames =>
-  (call, options) => {
-    if (call === 'addAll') checkBulk(call, options, isStrict)
-    else if (call in OPTIONS_OF) checkNames(call as keyof typeof OPTIONS_OF, options, isStrict)
-    else checkPlain(call, options, isStrict)
-  }
+/** Throws `ConfigError` for an unknown option of a call. */
+export function checkNames(call: string, options: object | undefined): void {
+  if (call === 'addAll') checkBulk(call, options)
+  else if (call in OPTIONS_OF) checkOwn(call as keyof typeof OPTIONS_OF, options)
+  else checkPlain(call, options)
+}

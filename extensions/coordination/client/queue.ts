@@ -36,6 +36,7 @@ import {
 import { jobTitle, type Job } from './attempt.ts'
 import { toPromise, untilAborted, type AbortOptions, type Work } from './calls.ts'
 import { usingName } from './namesakes.ts'
+import { checkNames } from './options.ts'
 import type { Producer } from './producer.ts'
 import { firings, type Firing, type ScheduleOptions } from './schedule.ts'
 import { createStoredSchedules, type StoredSchedules } from './storedSchedules.ts'
@@ -137,7 +138,7 @@ const blocksItself = (job: string): string =>
   "To let a job add its next run, give each run { once, onceUntil: 'start', key: once }. If you want the drop, call addOnce"
 
 function createAdding<T>(context: QueueContext, producer: Producer): Adding<T> {
-  const { link, name, checkNames, tracer } = context
+  const { link, name, tracer } = context
   const add = (jobs: NewJob[], options?: AbortOptions): Promise<number[]> => {
     options?.signal?.throwIfAborted()
     const added =

@@ -3,7 +3,7 @@
 import type { BoundaryRow, BoundaryRows } from 'rxraft/internal'
 import { RETRY_DELAY } from './link.ts'
 import type { Leadership, Lock, LockPromises } from './lock.ts'
-import type { CheckNames } from './options.ts'
+import { checkNames } from './options.ts'
 import type { Queue } from './queue.ts'
 import type { Shared } from './shared.ts'
 
@@ -74,7 +74,7 @@ export const COORDINATOR_ROWS = {
 
 export const RECEIPT_ROWS = { refund: promise(0) }
 
-export const ownerOf = (name: string, checkNames: CheckNames) => ({
+export const ownerOf = (name: string) => ({
   name,
   checkNames: (method: string, options: object | undefined): void =>
     checkNames(

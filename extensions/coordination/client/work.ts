@@ -2,6 +2,7 @@ import { Observable } from 'rxjs'
 import * as check from '../checks.ts'
 import type { Job } from './attempt.ts'
 import { untilAborted, type Work } from './calls.ts'
+import { checkNames } from './options.ts'
 import { checkModule, withThreads } from './threads.ts'
 import { Worker } from './worker.ts'
 import type { AttemptResult, QueueContext, WorkOptions } from './workTypes.ts'
@@ -21,7 +22,7 @@ export function work<T, R>(
   options: WorkOptions = {},
 ): Observable<AttemptResult<T, R>> {
   if (typeof handle !== 'function') checkModule(handle)
-  context.checkNames('the limit of work', options?.limit)
+  checkNames('the limit of work', options?.limit)
   checkOptions(options, 'options')
   check.retention(options, 'options')
   const { drainTimeout = Infinity, concurrency = 1, signal } = options

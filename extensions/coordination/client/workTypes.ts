@@ -2,7 +2,6 @@ import type { ObservableInput } from 'rxjs'
 import type { Rate, ReportedState } from '../protocol.ts'
 import type { AbortOptions } from './calls.ts'
 import type { Link } from './link.ts'
-import type { CheckNames } from './options.ts'
 import type { Turns } from './quarantine.ts'
 import type { ClaimSession } from './session.ts'
 import type { JobTracer } from './tracer.ts'
@@ -54,6 +53,5 @@ export interface QueueContext {
   readonly session: ClaimSession
   readonly name: string
   readonly turns$: Turns
-  readonly checkNames: CheckNames
   readonly tracer: JobTracer | undefined
 }

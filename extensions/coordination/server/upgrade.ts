@@ -1,5 +1,4 @@
 import {
-  asyncScheduler,
   concatMap,
   debounceTime,
   defer,
@@ -116,10 +115,10 @@ export const reportHeap = (node: CoordinationNode): Observable<unknown> =>
     switchMap(() => submitUpgrade(node, SINCE.scheduleMemory).pipe(retryLater(node))),
   )
 
-/** A test in virtual time must do the same on every host, but released marbles of `cluster()` have this command. */
+/** A test in virtual time must do the same on every host. */
 function heapOf(node: CoordinationNode): Command<'upgrade'>['heap'] {
-  const { id, scheduler, members$ } = node
-  const bytes = isVirtual(node) && scheduler !== asyncScheduler ? Infinity : Math.floor(heapBytes())
+  const { id, members$ } = node
+  const bytes = isVirtual(node) ? Infinity : Math.floor(heapBytes())
   let members: string[] = []
   ignoreError(members$)
     .subscribe(({ voters, learners }) => (members = [...voters, ...learners]))

@@ -1,5 +1,5 @@
 import { ConfigError } from '../../../lib/protocol/errors.ts'
-import { Prng } from '../simulation/profile/prng.ts'
+import { Prng } from '../prng.ts'
 
 /** `it` or `test` of vitest or of `node:test`. */
 export type TestFunction = (

@@ -5,7 +5,6 @@ import type { NodeId } from '../../../lib/protocol/types.ts'
 import { timeOf } from '../../../lib/support/time.ts'
 import type { Machine } from '../../../lib/types/machine.ts'
 import type { ClusterOptions, SizedOptions } from '../clusterOptions.ts'
-import { VirtualClock } from '../simulation/time/virtualClock.ts'
 import { testSchedulerClock } from './testSchedulerClock.ts'
 
 const LETTERS = 'abcdefghijklmnopqrstuvwxyz'
@@ -20,9 +19,7 @@ export function clusterDefaults<S, C, R, Q, A>(
   }
   const ids = [...LETTERS.slice(0, size)]
   const scheduler = options.scheduler ?? testSchedulerClock()
-  // Released tests with a `VirtualClock` have the timing of production.
-  const isDrawn =
-    scheduler && timeOf(scheduler) === 'virtual' && !(scheduler instanceof VirtualClock)
+  const isDrawn = scheduler && timeOf(scheduler) === 'virtual'
   const drawn = isDrawn ? timing(ids, scheduler, options.seed) : {}
   return { machine: echo as unknown as Machine<S, C, R, Q, A>, ...drawn, ...options, ids }
 }

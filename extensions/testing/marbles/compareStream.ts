@@ -1,4 +1,5 @@
 import { asyncScheduler, type Observable } from 'rxjs'
+import { ConfigError } from '../../../lib/protocol/errors.ts'
 import type { Millis } from '../../../lib/protocol/types.ts'
 import { diffMarbles, type Marks } from './diffMarbles.ts'
 import type { MarbleTest } from './marbleTest.ts'
@@ -13,13 +14,12 @@ export const ERROR = '#'
 /** Character for a value or a server that has no other. */
 export const UNKNOWN = '?'
 
-/** Released tests rely on `?` as a wildcard, so an error that prints one warns of that. */
-export const wildcardWarning = (text: string, what: string, example: string): string[] =>
-  /but was .*\?/.test(text)
-    ? [
-        `  A pasted ? accepts any ${what} without a letter. To check it, name it: toBe('x', { x: ${example} })`,
-      ]
-    : []
+/** A `?` that was pasted from an error would pass for any value, so a diagram must give it a letter. */
+export function refuseUnknown(picture: string, example: string): void {
+  if (!picture.includes(UNKNOWN)) return
+  const expected = `one with a letter in place of each ${UNKNOWN}, as in toBe('--x', { x: ${example} })`
+  throw new ConfigError('the diagram', picture, expected)
+}
 
 /** Whether a text stays one marble when it is pasted between quotes. */
 export const isPrintable = (text: string): boolean =>

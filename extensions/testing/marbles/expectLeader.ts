@@ -8,8 +8,8 @@ import {
   END,
   ERROR,
   errorsAt,
+  refuseUnknown,
   UNKNOWN,
-  wildcardWarning,
   type DrawnEvent,
 } from './compareStream.ts'
 import type { Marks } from './diffMarbles.ts'
@@ -57,6 +57,7 @@ export function expectLeader(
     toBe: function toBe(picture, names = {}) {
       const test = onCompared()
       refuseSurplus('toBe', arguments.length, 2)
+      refuseUnknown(picture, "'its-id'")
       const alphabet = { ...defaultAlphabet(servers.ids), ...names }
       const { changes, length } = parse(picture, alphabet)
       const fail = errorsAt(toBe)
@@ -66,7 +67,7 @@ export function expectLeader(
         map((leader) => characterFor(leader, alphabet)),
       )
       const until = compareStream(test, { changes, length, draw }, letter$, (text) =>
-        fail([`${title}:`, text, ...wildcardWarning(text, 'server', "'its-id'")].join('\n')),
+        fail(`${title}:\n${text}`),
       )
       test.leaderDiagrams.push({ ids: servers.ids, id, until, lastLeader: () => last })
     },
@@ -103,7 +104,7 @@ function parse(
   const changes = frames.map(({ at, text, positions }): DrawnEvent => {
     if (text === END) return [at, END]
     if (letters.includes(text)) return [at, characterFor(alphabet[text], alphabet)]
-    if (text === UNKNOWN || text === ERROR) return [at, text]
+    if (text === ERROR) return [at, text]
     const allowed = ['-', ...letters, END, 'a time between spaces such as 10ms'].join(', ')
     throw syntaxError('leader', picture, positions[0]! - 1, `one of ${allowed}`)
   })

@@ -2,7 +2,6 @@ import { asyncScheduler, map, tap, type Observable } from 'rxjs'
 import type { TestScheduler } from 'rxjs/testing'
 import { ConfigError, messageOf } from '../../../lib/protocol/errors.ts'
 import { isInstance } from '../../../lib/protocol/support/values.ts'
-import { structuredCodec } from '../../../lib/codec.ts'
 import { refuseSurplus } from '../arguments.ts'
 import { beginExpectation } from './expectation.ts'
 import {
@@ -11,8 +10,8 @@ import {
   ERROR,
   errorsAt,
   isPrintable,
+  refuseUnknown,
   UNKNOWN,
-  wildcardWarning,
   type DrawnEvent,
 } from './compareStream.ts'
 import { describeValue } from './describeValue.ts'
@@ -38,7 +37,7 @@ const MAX_LEGEND = 6
  *
  * A character stands for its value in `values`, or for itself as a string. `(ab)` is two values at once, `#` an error.
  * You can leave out `|`, the end. Spaces and times work as in RxJS's marbles. `c@3ms` is a value at that time
- * that takes no column, for where a group is in the way. `?` accepts any value that has no letter.
+ * that takes no column, for where a group is in the way.
  *
  * A value matches if it has the same content, or if the scheduler's assertion accepts it, as for
  * `expect.objectContaining`. So does the error, if you give one as the third argument.
@@ -56,6 +55,7 @@ export function expectStream(stream$: Observable<unknown>): {
       const test = onCompared()
       refuseSurplus('toBe', arguments.length, 3)
       const values = given ?? {}
+      refuseUnknown(picture, '5')
       checkUsed(picture, values, expectedError)
       const { frames, length } = parseMarbles('stream', picture)
       const changes = frames.flatMap(({ at, text }) =>
@@ -79,7 +79,7 @@ export function expectStream(stream$: Observable<unknown>): {
       const { letterOf, relabel } = lettering(test.scheduler, values, changes, legend)
       const letter$ = stream$.pipe(tap({ error: onError }), map(letterOf))
       compareStream(test, { changes, length, draw, relabel }, letter$, (text) =>
-        fail(['the stream:', text, ...legend, ...wildcardWarning(text, 'value', '5')].join('\n')),
+        fail(['the stream:', text, ...legend].join('\n')),
       )
     },
   }
@@ -135,41 +135,21 @@ function checkUsed(picture: string, values: unknown, error: unknown): void {
 }
 
 const isValue = (drawn: string | undefined): drawn is string =>
-  drawn !== undefined && ![END, ERROR, UNKNOWN].includes(drawn)
+  drawn !== undefined && ![END, ERROR].includes(drawn)
 
 const valueOf = (letter: string, values: Values): unknown =>
   Object.hasOwn(values, letter) ? values[letter] : letter
 
 /** Prefers `drawn`, the character that the diagram has for this value, because several can stand for equal values. */
 function characterFor(value: unknown, values: Values, drawn: string | undefined): string {
-  const byEncoding = characterByEncoding(value, values, drawn)
-  if (byEncoding === drawn) return drawn
   const letters = lettersOf(values, drawn)
   const matches = (letter: string): boolean => isSameContent(values[letter], value)
   if (drawn !== undefined && letters.includes(drawn) && matches(drawn)) return drawn
-  return letters.find(matches) ?? byEncoding
-}
-
-/** Released tests rely on this looser comparison, which ignores functions and the class of an object. */
-function characterByEncoding(value: unknown, values: Values, drawn: string | undefined): string {
-  const known = lettersOf(values, drawn).find((letter) => isSameEncoding(values[letter], value))
-  if (known !== undefined) return known
   const isLetter =
     typeof value === 'string' &&
     (isPrintable(value) || (value === drawn && isValue(drawn))) &&
     !Object.hasOwn(values, value)
-  return isLetter ? value : UNKNOWN
-}
-
-const codec = structuredCodec()
-
-function isSameEncoding(a: unknown, b: unknown): boolean {
-  try {
-    return String(codec.encode(a)) === String(codec.encode(b))
-  } catch {
-    // The codec's error would be drawn as an error of the stream.
-    return false
-  }
+  return letters.find(matches) ?? (isLetter ? value : UNKNOWN)
 }
 
 /** Draws one column per ms. A value that arrives within the width of a previous group is drawn with its time. */

@@ -1,6 +1,5 @@
 // Refuses an input of a cluster, or one of its values, that cannot mean what its author has drawn.
 import { isObservable } from 'rxjs'
-import { checkNames } from '../../../lib/options/names.ts'
 import { has } from '../../../lib/options/values.ts'
 import { ConfigError, messageOf } from '../../../lib/protocol/errors.ts'
 import type { NodeId } from '../../../lib/protocol/types.ts'
@@ -40,10 +39,6 @@ export function checkId(ids: readonly NodeId[], id: unknown): void {
 }
 
 export function checkInputs(inputs: Inputs, ids: readonly NodeId[], isInRun: boolean): void {
-  const faults = Object.entries(inputs).filter(
-    ([, it]) => isObservable(it) || typeof it === 'function',
-  )
-  if (isInRun) checkNames('cluster', Object.fromEntries(faults), true)
   for (const name of STREAM_NAMES) {
     const input = inputs[name] ?? []
     // RxJS reads a string as a stream of its characters.

@@ -111,7 +111,7 @@ const checkNames = /* @__PURE__ */ optionCheck(
 )
 
 function checkOptions(options: ThreadOptions): void {
-  checkNames('startThread', options, options.strict)
+  checkNames('startThread', options)
   const { handleSignals = false, hangTimeout = HANG_TIMEOUT_MS, errors = [] } = options
   const isHandler = ['boolean', 'function'].includes(typeof handleSignals)
   assertOption('handleSignals', handleSignals, isHandler, 'true, false or a function')

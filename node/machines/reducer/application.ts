@@ -78,7 +78,6 @@ export interface Application<Q, A> extends Required<Snapshots> {
 interface ApplicationOptions {
   readonly onStateAlone?: (index: Index) => void
   readonly versionCheck?: VersionCheck
-  readonly recordsForms?: boolean
   readonly heapWarning?: Pick<HeapWarning, 'onEntry'> | undefined
   readonly spare?: (() => Spare) | undefined
   readonly report?: (code: string, message: string) => void
@@ -327,10 +326,8 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
 
   readonly pieces = (): SnapshotPieces => this.current.snapshot?.(this.#state) ?? [this.#state]
 
-  readonly form = (): Form | undefined =>
-    this.options.recordsForms === true
-      ? formOf({ machine: this.current, state: this.#state }, this.#originsAt(this.#facts.version))
-      : undefined
+  readonly form = (): Form =>
+    formOf({ machine: this.current, state: this.#state }, this.#originsAt(this.#facts.version))
 
   #originsAt(version: number): Origins {
     if (this.#origins?.version !== version) this.#origins = new Origins(this.machine, version)

@@ -2,7 +2,6 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { firstValueFrom, lastValueFrom, map, pipe, retry, Subject } from 'rxjs'
 import { describe, expect, it, vi } from 'vitest'
 import { decodeError, encodeError } from '../../../adapters/client/protocol/errorCodec.ts'
-import { InvalidRequest } from '../../../adapters/client/protocol/errors.ts'
 import { tokenOf } from '../../../adapters/client/protocol/token.ts'
 import { MAX_SESSIONS } from '../../../adapters/client/serve/clientSessions.ts'
 import { createPools, RequestMemory } from '../../../adapters/client/serve/requestMemory.ts'
@@ -359,51 +358,11 @@ describe('the options', () => {
     ],
     [{ allow: yes }, 'an object of functions'],
     [{ allow: null }, 'an object of functions'],
-    [{ allow: {}, checkQuestion: yes }, 'it should be moved to allow.query'],
+    [{ checkCommand: () => 'no' }, 'write allow'],
+    [{ checkCommits: () => 'no' }, 'write allow'],
+    [{ allow: {}, checkQuestion: yes }, 'write allow'],
+    [{ alow: {} }, 'write allow'],
   ])('%o is refused at the call', async (options, words) => {
     await expect(TestCluster.open('a', options as never)).rejects.toThrow(words)
-  })
-
-  const pass = () => undefined
-  it.each([
-    [{ checkCommand: pass }, 1],
-    [{ checkQuestion: pass }, 1],
-    [{ checkCommand: pass, checkCommits: pass }, 0],
-    [{ allow: { command: yes } }, 0],
-    [{}, 0],
-  ])('%o causes %i warnings about `commits`', async (options, count) => {
-    const { messages, log } = logged('commits-open')
-    await (await TestCluster.open('a', options, { log })).client().apply(1)
-    expect(messages).toEqual(Array(count).fill(containing('the option `allow`')))
-  })
-
-  it.each<[string, () => unknown, string | undefined]>([
-    ['returns nothing', pass, undefined],
-    ['resolves with nothing', () => Promise.resolve(), undefined],
-    ['returns a reason', () => 'not yours', 'not yours'],
-    ['resolves with a reason', () => Promise.resolve('not yours'), 'not yours'],
-    ['returns true', yes, 'refuses it'],
-    [
-      'throws a refusal',
-      () => {
-        throw new InvalidRequest('not yours')
-      },
-      'not yours',
-    ],
-    ['rejects', () => Promise.reject(new Error('private')), 'threw an error: see the log'],
-  ])('a deprecated check that %s decides one request', async (_, check, words) => {
-    const checks = { checkCommand: check, checkQuestion: check, checkCommits: check }
-    const sites = await TestCluster.open('a', checks as never, { log: false })
-    await sites.all[0]!.node.apply(1)
-    const client = sites.client()
-    for (const call of [
-      () => client.apply(1),
-      () => client.read(''),
-      () => firstValueFrom(client.commits(1)),
-    ]) {
-      if (words === undefined) await expect(call()).resolves.toBeDefined()
-      else
-        await expect(call()).rejects.toMatchObject({ code: 'rejected', reason: containing(words) })
-    }
   })
 })

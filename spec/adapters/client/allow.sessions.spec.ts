@@ -7,7 +7,7 @@ import { ClientSessions } from '../../../adapters/client/serve/clientSessions.ts
 import { sqlite } from '../../../adapters/machine/sqlite.ts'
 import { memory } from '../../../adapters/storage/memory.ts'
 import type { Storage } from '../../../lib/types/adapterTypes.ts'
-import { raft } from '../../support/production.ts'
+import { raft } from '../../support/standIn.ts'
 import { temporaryDirectories } from '../storage/directories.ts'
 import { ALL } from './allowRig.ts'
 import { counter, site, TestCluster } from './harness.ts'

@@ -59,11 +59,6 @@ const allowWith = (check: (value: Named) => unknown) => ({
 const CHECKS = {
   'a check': allowWith((value) => write(value) ?? true),
   'an async check': allowWith((value) => nextTurn(value).then(write).then(yes)),
-  'a deprecated check': {
-    checkCommand: write,
-    checkQuestion: write,
-    checkCommits: () => undefined,
-  },
 }
 
 describe.each(['tcp', 'ws'] as const)('over %s', (wire) => {
@@ -177,7 +172,6 @@ describe('commands', () => {
 
   it.each([
     ['no check', {}, 0],
-    ['a check of queries only', { checkQuestion: write, checkCommits: () => 'no' }, 0],
     ['the checks of the store', { allow: clientService(undefined!, undefined!, 9).allow }, 0],
     ['a check', { allow: ALL }, 1],
   ])('a server with %s encodes a command only if it must', async (_, options, expected) => {

@@ -82,26 +82,30 @@ it('clients follow the leadership when it is transferred', async () => {
 })
 
 describe('a request that reaches a stopping leader goes to the next one', () => {
-  async function clientThatStopsTheLeader(check: 'checkCommand' | 'checkQuestion') {
+  async function clientThatStopsTheLeader(check: 'command' | 'query') {
     let isStopping = false
     const sites: TestCluster = await TestCluster.open('abc', (id) => ({
-      [check]: () => {
-        if (!isStopping) void sites.all.find((site) => site.id === id)!.node.stop()
-        isStopping = true
+      allow: {
+        command: () => true,
+        query: () => true,
+        [check]: () => {
+          if (!isStopping) void sites.all.find((site) => site.id === id)!.node.stop()
+          return (isStopping = true)
+        },
       },
     }))
     return sites.client()
   }
 
   it('commands are applied once, in their order', async () => {
-    const client = await clientThatStopsTheLeader('checkCommand')
+    const client = await clientThatStopsTheLeader('command')
     const results = await Promise.all([client.apply(1), client.apply(1), client.apply(1)])
     expect(results).toEqual(counts(3))
     expect(await client.read('count')).toBe(3)
   })
 
   it('a query is answered', async () => {
-    const client = await clientThatStopsTheLeader('checkQuestion')
+    const client = await clientThatStopsTheLeader('query')
     await client.apply(2)
     expect(await client.read('count')).toBe(2)
   })

@@ -6,7 +6,7 @@ import { serveClients } from '../../../adapters/client/server.ts'
 import type { Leader } from '../../../lib/types/node.ts'
 import { journal } from '../../node/scenarios/support.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
-import { raft } from '../../support/production.ts'
+import { raft } from '../../support/standIn.ts'
 
 /** A server with a fake node, whose leader comes from `leader$` and whose log holds these words. */
 async function serve(listen: string, ...words: readonly string[]) {

@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { memory } from '../../../adapters/storage/memory.ts'
 import { network } from '../../../adapters/transport/memory.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
-import { raft } from '../../support/production.ts'
+import { raft } from '../../support/standIn.ts'
 import { ALL, IN_A_HURRY } from './allowRig.ts'
 import { clientOf, counter, site, TestCluster, useWireHere, Wire } from './harness.ts'
 import { RawCaller } from './rawCaller.ts'
@@ -189,7 +189,8 @@ it('a live query that has ended frees its place on the server', async () => {
 it('a live query compares by `isEqual`, and fails with the error of its query', async () => {
   const query = (count: number) => (count < 5 ? count : expect.fail('too high'))
   const client = (await TestCluster.open('a', {}, { machine: { ...counter, query } })).client()
-  const coarse = record(client.liveQuery('count', (a, b) => b - a < 2))
+  const coarse = record(client.liveQuery('count', { isEqual: (a, b) => b - a < 2 }))
+  expect(() => client.liveQuery('count', Object.is as never)).toThrow('write { isEqual }')
   const fine = record(client.liveQuery('count'))
   for (const count of [0, 1, 2, 3, 4]) {
     await fine.shows(count)

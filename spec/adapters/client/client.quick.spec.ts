@@ -99,8 +99,8 @@ it('a client does not ask a follower that does not forward', async () => {
 })
 
 it('errors of a server arrive with their class and fields', async () => {
-  const checkCommand = (by: number) => (by < 0 ? 'it counts down' : undefined)
-  const sites = await TestCluster.open('a', { checkCommand }, { maxCommandBytes: 100 })
+  const command = (by: number) => by >= 0 || 'it counts down'
+  const sites = await TestCluster.open('a', { allow: { command } }, { maxCommandBytes: 100 })
   const client = sites.client()
   const failed = expect(firstValueFrom(client.propose(1000))).rejects
   await failed.toBeInstanceOf(CommandFailed)
@@ -121,16 +121,16 @@ it('a query errors with what the state machine throws', async () => {
   await expect(answer).rejects.toThrow('the state machine has no query function')
 })
 
-it('a refusal by checkCommand leaves the outcome unknown if an earlier attempt got no answer', async () => {
+it('a refusal by a check leaves the outcome unknown if an earlier attempt got no answer', async () => {
   class Closed extends RaftError {
     readonly code = 'closed-today'
   }
   let attempts = 0
-  const checkCommand = (by: number) => {
-    if (by === 0) return undefined
-    return attempts++ === 0 ? void wire.cut() : new Closed('come back tomorrow')
+  const command = (by: number) => {
+    if (by === 0) return true
+    return attempts++ === 0 ? (wire.cut(), true) : new Closed('come back tomorrow')
   }
-  const sites = await TestCluster.open('a', { checkCommand })
+  const sites = await TestCluster.open('a', { allow: { command } })
   await sites.leader()
   const wire: Wire = await Wire.to(sites.addresses[0]!)
   const client = sites.client({ servers: [wire.address] })

@@ -6,7 +6,7 @@ import { frameWithoutItems } from '../../../adapters/client/protocol/frameWriter
 import { sqlite } from '../../../adapters/machine/sqlite.ts'
 import { memory } from '../../../adapters/storage/memory.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
-import { raft } from '../../support/production.ts'
+import { raft } from '../../support/standIn.ts'
 import { temporaryDirectories } from '../storage/directories.ts'
 import { traces } from './allowRig.ts'
 import {

@@ -19,7 +19,7 @@ import type { Notice } from '../../../lib/protocol/storage.ts'
 import type { Machine, RaftNode, RaftOptions } from '../../../node/main.ts'
 import { RawClient } from '../transport/rawClient.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
-import { raft } from '../../support/production.ts'
+import { raft } from '../../support/standIn.ts'
 
 /** A counter that returns its new value in words. It throws for 1000. */
 export const counter: Machine<number, number, string, string, number> = {

@@ -6,7 +6,7 @@ import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import type { Save } from '../../../lib/protocol/storage.ts'
 import { identifying, identityOf } from '../../../extensions/testing/laws/storage/identity.ts'
 import { randomSaves } from '../../../extensions/testing/laws/storage/storageLaws.ts'
-import { Prng } from '../../../extensions/testing/simulation/profile/prng.ts'
+import { Prng } from '../../../extensions/testing/prng.ts'
 import { temporaryDirectories } from './directories.ts'
 import { faulty, type CallOutcome, type Range } from './faulty.ts'
 import {

@@ -4,7 +4,7 @@ import { connect } from '../../../adapters/client.ts'
 import { serveClients } from '../../../adapters/client/server.ts'
 import { file, recoverCluster } from '../../../adapters/storage/file.ts'
 import { raft } from '../../../node/raft.ts'
-import { SimulatedDatabase } from '../../../extensions/testing/simulation/durable/simulatedDatabase.ts'
+import { SimulatedDatabase } from '../../../tools/simulator/durable/simulatedDatabase.ts'
 import { directory } from './compactedLog.ts'
 import { released } from './directories.ts'
 

@@ -78,7 +78,6 @@ describe('an invalid option', () => {
     ['backoff', { backoff: 5 }],
     ['backoff', { backoff: [5, NaN] }],
     ['unknownPeers', { unknownPeers: 'avoid' }],
-    ['strangers', { strangers: 'avoid' }],
     ['random', { random: 4 }],
     ['scheduler', { scheduler: {} }],
   ])('tcp() names the invalid option %s, its value and what is expected: %j', (option, options) => {

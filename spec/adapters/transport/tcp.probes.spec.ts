@@ -5,7 +5,7 @@ import { prober, tcp, type TcpOptions } from 'rxraft/transport/tcp'
 import { describe, expect, it } from 'vitest'
 import { frame } from '../../../adapters/net/frame.ts'
 import { freePort } from '../../../tools/rig/ports.ts'
-import { VirtualClock } from '../../../extensions/testing/simulation/time/virtualClock.ts'
+import { VirtualClock } from '../../../tools/simulator/time/virtualClock.ts'
 import { duringTest } from '../../support/duringTest.ts'
 import { authority } from './certificates.ts'
 

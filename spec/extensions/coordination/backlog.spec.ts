@@ -7,7 +7,7 @@ import {
   type JobInfo,
 } from 'rxraft/coordination'
 import { memory } from 'rxraft/storage/memory'
-import { VirtualClock } from 'rxraft/testing'
+import { VirtualClock } from '../../../tools/simulator/time/virtualClock.ts'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { applyCommand } from '../../../extensions/coordination/machine/apply.ts'
 import { answerQuery } from '../../../extensions/coordination/machine/query.ts'

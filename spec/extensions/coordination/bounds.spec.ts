@@ -1,6 +1,6 @@
 import { msgpack } from 'rxraft'
 import { coordination, type CoordinationCommand } from 'rxraft/coordination'
-import { VirtualClock } from 'rxraft/testing'
+import { VirtualClock } from '../../../tools/simulator/time/virtualClock.ts'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { createWorld, record } from './world.ts'
 

@@ -17,7 +17,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { freePorts } from '../../../tools/rig/ports.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { record } from './world.ts'
-import { raft } from '../../support/production.ts'
+import { raft } from '../../support/standIn.ts'
 
 const counter = { initial: 0, apply: (sum: number, by: number) => [sum + by, sum + by] as const }
 const machine = combine({ counter, ...coordination })

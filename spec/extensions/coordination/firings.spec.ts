@@ -1,7 +1,7 @@
 import { latency } from 'rxraft/transport/memory'
 import { combine } from 'rxraft'
 import { coordinate, coordination, type StoredScheduleOptions } from 'rxraft/coordination'
-import { productionCluster } from 'rxraft/testing'
+import { cluster } from 'rxraft/testing'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
 import { createWorld, record } from './world.ts'
@@ -187,16 +187,9 @@ describe.each(['set again', 'created again'])('a schedule that is %s without its
   })
 })
 
-it.each([
-  ['keeps the rules of its released marbles', undefined, 4, {}],
-  ['follows missed after seal(6) at its start', 0, 1, {}],
-  ['follows missed after a later seal(6)', 1500, 1, {}],
-  ['follows missed if it behaves like 0.7', undefined, 1, { behavesLike: '0.7' }],
-  ['follows missed if it behaves like 0.8', undefined, 1, { behavesLike: '0.8' }],
-] as const)('productionCluster %s', (_, sealAt, runs, options) => {
+it('a test cluster follows missed, as production does', () => {
   const { clock: scheduler } = new VirtualCluster()
-  const servers = productionCluster(3, {
-    ...options,
+  const servers = cluster(3, {
     machine: combine(coordination),
     scheduler,
     turnScheduler: scheduler,
@@ -206,13 +199,11 @@ it.each([
   const running = servers.connect()
   onTestFinished(() => running.unsubscribe())
   const queue = coordinate(servers.node('b')).queue('q')
-  if (sealAt !== undefined)
-    scheduler.schedule(() => void servers.node('b').seal(6).subscribe(), sealAt)
   void queue.setSchedule('x', { every: 2000 }, 1, { ...STRICT, overlap: 'wait' })
   scheduler.runUntil(7500)
   const { values } = record(queue.work(() => 1))
   scheduler.runUntil(9500)
-  expect(values).toHaveLength(runs)
+  expect(values).toHaveLength(1)
 })
 
 describe('a cron job', () => {

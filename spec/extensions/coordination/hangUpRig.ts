@@ -9,7 +9,7 @@ import { coordinate, coordination, serveCoordination } from 'rxraft/coordination
 import { onTestFinished } from 'vitest'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { freePorts } from '../../../tools/rig/ports.ts'
-import { raft } from '../../support/production.ts'
+import { raft } from '../../support/standIn.ts'
 import { record } from './world.ts'
 
 export type Kind = 'tcp' | 'ws'

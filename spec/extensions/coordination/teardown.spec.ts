@@ -3,7 +3,7 @@ import { TestScheduler } from 'rxjs/testing'
 import { combine } from 'rxraft'
 import { coordinate, coordination } from 'rxraft/coordination'
 import { afterEach, describe, expect, it } from 'vitest'
-import { cluster } from '../../support/production.ts'
+import { cluster } from '../../../extensions/testing/cluster.ts'
 
 const stubborn$ = new Observable<never>(() => () => {
   throw new Error('the socket is not open')

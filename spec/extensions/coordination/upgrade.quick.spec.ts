@@ -1,7 +1,7 @@
 import { BehaviorSubject, Subject } from 'rxjs'
 import { expect, it, vi } from 'vitest'
 import { upgradeOnRequest } from '../../../extensions/coordination/server/upgrade.ts'
-import { VirtualClock } from '../../../extensions/testing/simulation/time/virtualClock.ts'
+import { VirtualClock } from '../../../tools/simulator/time/virtualClock.ts'
 
 it.each([
   ['a call still waits', 3, 9750, true],

@@ -5,11 +5,11 @@ import { defineMachine, type NodeOf, type Step, type Storage } from 'rxraft'
 import { traced } from 'rxraft/opentelemetry'
 import { memory } from 'rxraft/storage/memory'
 import { latency } from 'rxraft/transport/memory'
-import { VirtualClock } from 'rxraft/testing'
+import { VirtualClock } from '../../../tools/simulator/time/virtualClock.ts'
 import { expect, expectTypeOf, it, onTestFinished } from 'vitest'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
 import { startSdk } from './sdk.ts'
-import { raft } from '../../support/production.ts'
+import { raft } from '../../support/standIn.ts'
 
 /** `a` leads. A message takes 10 ms, and a save as long as `disks` says. A command or a query of `n` takes `n` ms. */
 async function start(disks: Record<string, number> = { a: 3, b: 5, c: 5 }) {

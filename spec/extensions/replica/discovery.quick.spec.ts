@@ -4,7 +4,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { dnsServer } from '../../../tools/rig/replicas/dnsServer.ts'
 import { discovery } from '../../../extensions/replica/discovery.ts'
 import type { Discover } from '../../../extensions/replica/index.ts'
-import { VirtualClock } from '../../../extensions/testing/simulation/time/virtualClock.ts'
+import { VirtualClock } from '../../../tools/simulator/time/virtualClock.ts'
 
 const RECORDS: Answer[] = [
   { type: 'A', name: 'peers.test', data: '127.0.0.2' },

@@ -32,7 +32,7 @@ it.each(placed({ replica, ...otherCalls }))('raft() sends %s to %s', (option, ho
 })
 
 it.each(placed({ replica }))('%s is an option of %s', (option) => {
-  expect(() => checkNames('replica', { [option]: 1 }, true)).not.toThrow()
+  expect(() => checkNames('replica', { [option]: 1 })).not.toThrow()
 })
 
 const DECLARED_IN: Readonly<Record<string, string>> = {

@@ -1,6 +1,6 @@
 import { Subject, VirtualTimeScheduler } from 'rxjs'
 import { expect, it } from 'vitest'
-import { cluster } from '../../support/production.ts'
+import { cluster } from '../../../extensions/testing/cluster.ts'
 
 it('a restarted follower forwards commands, even if its random numbers repeat', () => {
   const scheduler = new VirtualTimeScheduler()

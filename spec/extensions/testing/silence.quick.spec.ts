@@ -6,13 +6,13 @@ import {
   cluster,
   expectLeader,
   expectStream,
-  linearizable,
   machineLaws,
-  simulate,
   slowDisks,
   storageLaws,
   transportLaws,
 } from 'rxraft/testing'
+import { linearizable } from '../../../tools/simulator/checkers/linearizability/givenHistory.ts'
+import { simulate } from '../../../tools/simulator/simulate.ts'
 import { expect, it } from 'vitest'
 
 /** Calls as plain JavaScript can. */

@@ -1,7 +1,7 @@
 // Runs the specs of a node's streams again, with a handle in place of each node.
 import type { SchedulerLike } from 'rxjs'
 import { beforeEach, describe } from 'vitest'
-import { useStandIn } from '../../support/production.ts'
+import { useStandIn } from '../../support/standIn.ts'
 import { releaseUnless } from '../../support/releaseTier.ts'
 import { handleOf } from './inProcess.ts'
 

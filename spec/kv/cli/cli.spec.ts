@@ -64,7 +64,6 @@ describe('wrong usage', () => {
     [[...serve, '--join=127.0.0.1:8001', '--priority=a=1'], '--priority'],
     [[...serve, ...members, '--disk-stall=1'], '--disk-stall'],
     [[...serve, ...members, '--adaptive-timeouts=99'], '--adaptive-timeouts'],
-    [[...serve, ...members, '--tuned=99'], '--adaptive-timeouts'],
     [['transfer', 'a', 'b'], 'arguments'],
     [serve, '--member'],
     [[...serve, members[1]!], '--id'],

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { createLogger, type LogFlags } from '../../../kv/cli/serve/logger.ts'
-import { levelOf } from 'rxraft'
+import { levelOf } from 'rxraft/internal'
 import { CODES } from '../../../node/notices/codes.ts'
 import { logLine } from '../../../extensions/admin/monitoring/logLine.ts'
 

@@ -174,7 +174,7 @@ describe('a long log', () => {
   })
 
   it('reaches the state machine in steps, as that reports its progress', () => {
-    const server = follower({ term: 1, behavioursUpTo: 8 })
+    const server = follower({ term: 1 })
     const first = server.receive('b', appendMessage(1, [0, 0], singles(9000), 9000))
     expect(first.committed).toHaveLength(8192)
     const applied = (index: number) => server.take({ type: 'applied', index, batches: [] })

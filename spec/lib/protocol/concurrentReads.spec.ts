@@ -7,7 +7,7 @@ describe('several reads at once', () => {
     ({ type: 'readIndexReply', term: 1, ticket, index }) as const
 
   it('of one follower are all noted, and all answered', () => {
-    const server = leader({ voters: 'ab' })
+    const server = leader({ voters: 'ab', shortcuts: false })
     server.receive('b', { type: 'appended', term: 1, match: 1 })
     for (const ticket of [7, 8]) server.receive('b', { type: 'readIndex', term: 1, ticket })
     server.take({ type: 'heartbeatTimeout' })

@@ -1,13 +1,20 @@
 import { describe, expect, it } from 'vitest'
 import type { Message } from '../../../lib/protocol/messages.ts'
 import { isDeferrable } from '../../../lib/protocol/additions/shortcuts/deferral.ts'
-import { follower, leader, proposal, received, type Server } from './harness/server.ts'
+import {
+  follower,
+  leader,
+  proposal,
+  received,
+  type Options,
+  type Server,
+} from './harness/server.ts'
 
 const reply = (term: number): Message => ({ type: 'heartbeatReply', term, round: 1 })
 
 /** A leader of term 2 whose followers have everything. */
-function atRest(): Server {
-  const server = leader({ log: [1] })
+function atRest(options: Options = {}): Server {
+  const server = leader({ ...options, log: [1] })
   for (const id of ['b', 'c']) server.receive(id, { type: 'appended', term: 2, match: 2 })
   server.take({ type: 'heartbeatTimeout' })
   return server
@@ -53,15 +60,15 @@ describe('a reply to a heartbeat', () => {
 const ack = (match: number): Message => ({ type: 'appended', term: 2, match })
 
 /** Entry 3 is on its way to both followers, and to the leader's disk. */
-function sending(): Server {
-  const server = atRest()
+function sending(options: Options = {}): Server {
+  const server = atRest(options)
   server.take(proposal(1, 'x'))
   return server
 }
 
 /** The leader's disk and `b` have committed entry 3. */
-function committed(): Server {
-  const server = sending()
+function committed(options: Options = {}): Server {
+  const server = sending(options)
   server.save()
   server.receive('b', ack(3))
   return server
@@ -73,17 +80,21 @@ describe('an acknowledgement', () => {
   })
 
   it('may be delayed behind a quorum, while the heartbeat that tells the commit is due', () => {
-    expect(mayWait(committed(), ack(3), 'c')).toBe(true)
+    expect(mayWait(committed({ shortcuts: false }), ack(3), 'c')).toBe(true)
+  })
+
+  it('is urgent when it lets the leader announce the commit', () => {
+    expect(mayWait(committed(), ack(3), 'c')).toBe(false)
   })
 
   it('is urgent once that heartbeat has left without the commit', () => {
-    const server = committed()
+    const server = committed({ shortcuts: false })
     server.take({ type: 'heartbeatTimeout' })
     expect(mayWait(server, ack(3), 'c')).toBe(false)
   })
 
   it('is urgent when a transfer waits for it', () => {
-    const server = committed()
+    const server = committed({ shortcuts: false })
     server.take({ type: 'transferWanted', ticket: 2, to: 'c' })
     expect(mayWait(server, ack(3), 'c')).toBe(false)
   })

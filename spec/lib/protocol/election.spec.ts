@@ -350,7 +350,7 @@ describe('a leader cut off from its quorum (thesis §6.2)', () => {
 
 describe('the moment of election', () => {
   it('a new leader keeps its whole log, whatever it knew of commits [bug 36]', () => {
-    const cluster = new Cluster('abc')
+    const cluster = new Cluster('abc', { shortcuts: false })
     cluster.elect('a')
     cluster.propose('a', 'x')
     cluster.settle()

@@ -162,7 +162,7 @@ describe('windows', () => {
   it('a leader skips unsent entries that the follower has acknowledged', () => {
     const server = leader({ log: [1, 1] })
     const step = server.receive('b', appended(2, 3))
-    expect(step.send).toEqual([])
+    expect(messagesOf(step)).toMatchObject([{ type: 'heartbeat', commit: 3 }])
     expect(server.progress('b')).toMatchObject({ match: 3, next: 4, inflight: [] })
   })
 
@@ -374,7 +374,7 @@ describe('commits', () => {
   })
 
   it('a leader remembers since when a follower waits to learn of a commit', () => {
-    const server = inStep()
+    const server = inStep({ shortcuts: false })
     expect(server.leader.commitUnsentSince).toBe(server.now)
     const since = server.now
     server.now += 5
@@ -385,7 +385,7 @@ describe('commits', () => {
   })
 
   it('a late follower learns of the commit with the next heartbeat [bug 48]', () => {
-    const cluster = new Cluster('abc')
+    const cluster = new Cluster('abc', { shortcuts: false })
     cluster.elect('a')
     cluster.propose('a', 'x')
     cluster.settle()

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { START_TICKET } from '../../../lib/protocol/additions/health/readiness.ts'
 import type { Message } from '../../../lib/protocol/messages.ts'
 import { about, carrying, Cluster } from './harness/cluster.ts'
 import { heartbeat } from './harness/messages.ts'
@@ -22,8 +23,8 @@ const confirmed = (term: number, ticket: number, index: number): Message => ({
 })
 
 /** A leader of term 1 with its first entry committed and applied. */
-function ready(voters = 'abc'): Server {
-  const server = leader({ voters })
+function ready(voters = 'abc', shortcuts = true): Server {
+  const server = leader({ voters, shortcuts })
   for (const id of [...voters].slice(1)) server.receive(id, { type: 'appended', term: 1, match: 1 })
   server.take({ type: 'applied', index: 1, batches: [] })
   return server
@@ -137,7 +138,7 @@ describe('a read at the leader (thesis §6.4)', () => {
 
 describe('what a read waits for', () => {
   it('before the first entry of its term is committed a leader knows no commit index: the read waits for that entry [bug 22]', () => {
-    const cluster = new Cluster('abc')
+    const cluster = new Cluster('abc', { shortcuts: false })
     cluster.elect('a')
     cluster.propose('a', 'x')
     cluster.settle()
@@ -199,7 +200,7 @@ describe('what a read waits for', () => {
 
 describe('a read at a follower', () => {
   it('asks the leader, waits for its answer, and then for the state machine', () => {
-    const cluster = new Cluster('abc')
+    const cluster = new Cluster('abc', { shortcuts: false })
     cluster.elect('a')
     cluster.propose('a', 'x')
     cluster.settle()
@@ -230,7 +231,7 @@ describe('a read at a follower', () => {
   })
 
   it('is registered once and answered once, even if messages are repeated [bug 21]', () => {
-    const server = ready()
+    const server = ready('abc', false)
     server.receive('b', question(1, 5), question(1, 5))
     server.receive('b', question(1, 5))
     expect(server.leader.reads).toHaveLength(1)
@@ -243,7 +244,7 @@ describe('a read at a follower', () => {
   })
 
   it('two followers may use the same ticket', () => {
-    const server = ready()
+    const server = ready('abc', false)
     server.receive('b', question(1, 5))
     server.receive('c', question(1, 5))
     server.take({ type: 'heartbeatTimeout' })
@@ -255,6 +256,7 @@ describe('a read at a follower', () => {
   it('works on a new server that knows no configuration yet', () => {
     const server = follower({ id: 'd', voters: '', term: 1 })
     server.receive('b', heartbeat(1))
+    server.receive('b', confirmed(1, START_TICKET, 0))
     server.take(read(5))
     expect(server.receive('c', confirmed(1, 5, 0)).answers).toEqual([])
     expect(server.receive('b', confirmed(1, 5, 0)).answers).toEqual([

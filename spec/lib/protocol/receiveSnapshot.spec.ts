@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { InvariantError } from '../../../lib/protocol/errors.ts'
 import { batchOf, entriesIn, logOf, termsIn } from './harness/entries.ts'
-import { append, heartbeat } from './harness/messages.ts'
+import { append, heartbeat, WINDOW } from './harness/messages.ts'
 import { follower, messagesOf, received } from './harness/server.ts'
 import { installOf, keptOf, markOf } from './harness/snapshots.ts'
 import { sumOf } from './harness/disk.ts'
@@ -20,10 +20,10 @@ describe('a follower that gets a snapshot', () => {
       { type: 'writeChunk', mark: kept.mark, offset: 0, isLast: false, checksum: undefined },
     ])
     expect(messagesOf(first)).toEqual([])
-    expect(messagesOf(server.work(), 'b')).toEqual([installed(3, 9, 40)])
+    expect(messagesOf(server.work(), 'b')).toMatchObject([WINDOW, installed(3, 9, 40)])
     expect(server.state).toMatchObject({ commitIndex: 0, snapshots: { latest: undefined } })
     server.receive('b', installOf(3, kept, 40, 40))
-    expect(messagesOf(server.work(), 'b')).toEqual([installed(3, 9, 80)])
+    expect(messagesOf(server.work(), 'b')).toMatchObject([WINDOW, installed(3, 9, 80)])
     const last = server.receive('b', installOf(3, kept, 80, 40))
     expect(last.disk).toMatchObject([{ isLast: true, checksum: sumOf(kept.bytes) }])
     expect(server.state.snapshots.latest).toBeUndefined()
@@ -94,7 +94,7 @@ describe('a follower that gets a snapshot', () => {
     expect(server.disk.asked).toHaveLength(1)
     expect(messagesOf(server.work())).toEqual([])
     server.receive('c', installOf(4, kept, 0, 30))
-    expect(messagesOf(server.work(), 'c')).toEqual([installed(4, 9, 30)])
+    expect(messagesOf(server.work(), 'c')).toMatchObject([WINDOW, installed(4, 9, 30)])
   })
 
   it('gives the disk no chunk behind one that the disk may still refuse', () => {
@@ -114,7 +114,7 @@ describe('a follower that gets a snapshot', () => {
       installed(3, 12, 0),
     ])
     server.receive('b', installOf(3, keptOf(12, 3, 90), 0, 40))
-    expect(messagesOf(server.work(), 'b')).toEqual([installed(3, 12, 40)])
+    expect(messagesOf(server.work(), 'b')).toMatchObject([WINDOW, installed(3, 12, 40)])
   })
 
   it('does not acknowledge a chunk of an earlier leader', () => {

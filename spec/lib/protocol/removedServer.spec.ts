@@ -18,6 +18,7 @@ const config = {
   electionTimeoutMin: 10,
   electionTimeoutMax: 20,
   isAdaptive: false,
+  shortcuts: true,
   lease: 0,
   diskStall: 1e6,
   forward: false,

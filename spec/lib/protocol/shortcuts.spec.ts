@@ -6,18 +6,17 @@ import { batchOf } from './harness/entries.ts'
 import { append, heartbeat } from './harness/messages.ts'
 import { follower, leader, messagesOf, proposal, received, type Server } from './harness/server.ts'
 
-const shortcuts = true
 const ack = (match: number, term = 1): Message => ({ type: 'appended', term, match })
 const question: Message = { type: 'readIndex', term: 1, ticket: 7 }
 const sent = ({ send }: Step) => send.map(({ to, message }) => `${to} ${message.type}`)
 
 /** The note with which a follower says that it can count. */
 const offer = (): Message =>
-  messagesOf(follower({ id: 'b', log: [1], shortcuts }).receive('a', heartbeat(1, 1, NO_ROUND)))[0]!
+  messagesOf(follower({ id: 'b', log: [1] }).receive('a', heartbeat(1, 1, NO_ROUND))).at(-1)!
 
 /** A leader of term 1 with its first entry committed and applied. */
 function ready(voters = 'abc', counting = ''): Server {
-  const server = leader({ voters, shortcuts })
+  const server = leader({ voters })
   for (const id of [...voters].slice(1)) server.receive(id, ack(1))
   for (const id of counting) server.receive(id, offer())
   server.take({ type: 'applied', index: 1, batches: [] })
@@ -44,9 +43,10 @@ describe('a commit', () => {
     expect(server.state.commitIndex).toBe(2)
   })
 
-  it('gets no reply, and the reply of an earlier release confirms no read', () => {
-    const announced = follower({ id: 'b', voters: 'abcde', log: [1], shortcuts })
-    expect(sent(announced.receive('a', heartbeat(1, 1, NO_ROUND)))).toEqual([])
+  it('gets no reply, and a reply would confirm no read', () => {
+    const announced = follower({ id: 'b', voters: 'abcde', log: [1] })
+    // A server that has just started asks how far it must catch up.
+    expect(sent(announced.receive('a', heartbeat(1, 1, NO_ROUND)))).toEqual(['a readIndex'])
     expect(announced.state.commitIndex).toBe(1)
     const server = ready()
     server.take({ type: 'read', ticket: 7 })
@@ -68,7 +68,7 @@ describe("a follower's read", () => {
   })
 
   it('waits until the leader has committed an entry of its term', () => {
-    const server = leader({ shortcuts })
+    const server = leader()
     expect(sent(server.receive('b', question))).toEqual([])
     expect(sent(server.receive('c', ack(1)))).toContain('b readIndexReply')
   })
@@ -100,7 +100,7 @@ describe("the leader's disk", () => {
   })
 
   it("commits an entry on a follower only together with the follower's own disk", () => {
-    const server = follower({ id: 'b', log: [1], shortcuts })
+    const server = follower({ id: 'b', log: [1] })
     server.receive('a', append(1, [1, 1], [batchOf(2, 1, ['x'])], 1), ack(2))
     expect(server.state.commitIndex).toBe(1)
     server.saveAll()
@@ -108,16 +108,16 @@ describe("the leader's disk", () => {
   })
 
   it('commits nothing on a follower whose own members need more', () => {
-    const server = follower({ id: 'b', voters: 'abcde', log: [1, 1], shortcuts })
+    const server = follower({ id: 'b', voters: 'abcde', log: [1, 1] })
     server.receive('a', heartbeat(1), ack(2))
     expect(server.state.commitIndex).toBe(0)
   })
 
   it('commits no entry of another term, and counts only if it is the leader', () => {
-    const server = follower({ id: 'b', log: [1, 1], term: 2, shortcuts })
+    const server = follower({ id: 'b', log: [1, 1], term: 2 })
     server.receive('a', heartbeat(2), ack(2, 2))
     expect(server.state.commitIndex).toBe(0)
-    const other = follower({ id: 'b', log: [1, 1], shortcuts })
+    const other = follower({ id: 'b', log: [1, 1] })
     other.receive('a', heartbeat(1))
     other.receive('c', ack(2))
     expect(other.state.commitIndex).toBe(0)
@@ -129,7 +129,7 @@ describe("the leader's acknowledgement", () => {
     isDeferrable(server.state, { ...received(from, 'b', message), at: 0 })
 
   it('starts no step while the follower still saves, because it commits nothing yet', () => {
-    const server = follower({ id: 'b', log: [1], shortcuts })
+    const server = follower({ id: 'b', log: [1] })
     server.receive('a', heartbeat(1, 1, NO_ROUND))
     server.receive('a', append(1, [1, 1], [batchOf(2, 1, ['x'])], 1))
     expect(canWait(server, 'a', ack(2))).toBe(true)

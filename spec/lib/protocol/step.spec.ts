@@ -87,9 +87,9 @@ const equalTerm: Record<string, Record<keyof typeof roles, string>> = {
   appended: { follower: '', precandidate: '', candidate: '', leader: 'append; leader' },
   rejected: { follower: '', precandidate: '', candidate: '', leader: 'append; leader' },
   heartbeat: {
-    follower: 'heartbeatReply; follower of b',
-    precandidate: 'heartbeatReply; follower of b',
-    candidate: 'heartbeatReply; follower of b',
+    follower: 'readIndex heartbeatReply; follower of b',
+    precandidate: 'readIndex heartbeatReply; follower of b',
+    candidate: 'readIndex heartbeatReply; follower of b',
     leader: 'InvariantError',
   },
   heartbeatReply: { follower: '', precandidate: '', candidate: '', leader: 'append; leader' },
@@ -97,7 +97,8 @@ const equalTerm: Record<string, Record<keyof typeof roles, string>> = {
     follower: '',
     precandidate: '',
     candidate: '',
-    leader: 'heartbeat heartbeat; leader',
+    // It waits for the first commit of its term.
+    leader: '',
   },
   readIndexReply: { follower: '', precandidate: '', candidate: '', leader: '' },
 }
@@ -245,7 +246,7 @@ describe('the other events', () => {
     const server = follower({ term: 1 })
     server.now += 500
     const step = server.take(received('b', 'a', heartbeat(1)), { type: 'electionTimeout' })
-    expect(step.send.map(({ message }) => message.type)).toEqual(['heartbeatReply'])
+    expect(step.send.map(({ message }) => message.type)).toEqual(['readIndex', 'heartbeatReply'])
     expect(server.role).toBe('follower')
   })
 

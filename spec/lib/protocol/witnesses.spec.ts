@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { FormerWitness } from '../../../lib/protocol/errors.ts'
 import type { Append } from '../../../lib/protocol/messages.ts'
 import type { MembershipChange } from '../../../lib/protocol/types.ts'
-import { between, Cluster } from './harness/cluster.ts'
+import { carrying, between, Cluster } from './harness/cluster.ts'
 import { entriesIn, entriesOf } from './harness/entries.ts'
 import { configOf, follower, received, Server, type Options } from './harness/server.ts'
 import { installOf, markOf } from './harness/snapshots.ts'
@@ -76,7 +76,9 @@ describe('a witness (thesis §11.7.2)', () => {
     for (const id of 'bc') cluster.save(id)
     const acks = cluster.take(({ to }) => to === 'a')
     cluster.turn('a', ...acks.map(({ from, to, message }) => received(from, to, message)))
-    const prevIndexes = cluster.wire.map(({ to, message }) => [to, (message as Append).prevIndex])
+    const prevIndexes = cluster
+      .take(carrying('append'))
+      .map(({ to, message }) => [to, (message as Append).prevIndex])
     expect(prevIndexes).toEqual([
       ['b', 2],
       ['c', 2],

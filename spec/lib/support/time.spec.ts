@@ -1,7 +1,7 @@
 import { asyncScheduler, queueScheduler, VirtualTimeScheduler } from 'rxjs'
 import { TestScheduler } from 'rxjs/testing'
 import { expect, it } from 'vitest'
-import { VirtualClock } from '../../../extensions/testing/simulation/time/virtualClock.ts'
+import { VirtualClock } from '../../../tools/simulator/time/virtualClock.ts'
 import { monotonicScheduler } from '../../../lib/support/monotonic.ts'
 import { timeOf } from '../../../lib/support/time.ts'
 

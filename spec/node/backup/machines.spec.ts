@@ -22,6 +22,7 @@ import { Journal } from '../../../node/machines/durable/journal.ts'
 import { temporaryDirectories } from '../../adapters/storage/directories.ts'
 import { duringTest } from '../../support/duringTest.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
+import { positionsOf } from '../../support/positions.ts'
 
 const newDirectory = temporaryDirectories()
 
@@ -177,7 +178,7 @@ it('a backup carries a large backlog in pieces', async () => {
   }
   const old = start(reducer(), memory(), { codec })
   duringTest(old.consume('mailer', () => NEVER))
-  await eventually(() => 'mailer' in old.consumers())
+  await eventually(() => 'mailer' in positionsOf(old))
   for (const by of [1, 2, 3, 4, 5]) await old.apply(by)
   const chunks: Uint8Array[] = []
   for await (const chunk of old.backup())
@@ -193,7 +194,7 @@ it('a backup names the commits that it lacks', async () => {
   const log = ({ code, message }: Notice) => notices.push(`${code}: ${message}`)
   const node = start(reducer(), memory(), { maxConsumerLagBytes: 0, log })
   duringTest(node.consume('mailer', () => NEVER))
-  await eventually(() => 'mailer' in node.consumers())
+  await eventually(() => 'mailer' in positionsOf(node))
   await node.apply(1)
   const chunks: Uint8Array[] = []
   for await (const chunk of node.backup())

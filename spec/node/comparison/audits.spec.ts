@@ -1,10 +1,10 @@
 import { firstValueFrom } from 'rxjs'
 import { describe, expect, it } from 'vitest'
-import { delayed } from '../../../extensions/testing/simulation/durable/databaseFaults.ts'
+import { delayed } from '../../../tools/simulator/durable/databaseFaults.ts'
 import {
   SimulatedDatabase,
   type DurableStore,
-} from '../../../extensions/testing/simulation/durable/simulatedDatabase.ts'
+} from '../../../tools/simulator/durable/simulatedDatabase.ts'
 import { verdictOn } from '../../../lib/protocol/comparison/verdict.ts'
 import { Servers } from '../machines/durable/support.ts'
 

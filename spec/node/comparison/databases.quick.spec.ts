@@ -1,7 +1,7 @@
 import { Diverged } from 'rxraft'
 import { expect, it } from 'vitest'
-import { delayed } from '../../../extensions/testing/simulation/durable/databaseFaults.ts'
-import { SimulatedDatabase } from '../../../extensions/testing/simulation/durable/simulatedDatabase.ts'
+import { delayed } from '../../../tools/simulator/durable/databaseFaults.ts'
+import { SimulatedDatabase } from '../../../tools/simulator/durable/simulatedDatabase.ts'
 import { losesLastFingerprint } from '../machines/durable/losesLastFingerprint.ts'
 import { repaired, Servers, type Sum } from './servers.ts'
 

@@ -1,7 +1,7 @@
 import { delay, map, pipe } from 'rxjs'
 import type { DiskRequest, Session } from 'rxraft'
 import { memory } from 'rxraft/storage/memory'
-import { simulate } from 'rxraft/testing'
+import { simulate } from '../../../tools/simulator/simulate.ts'
 import { describe, expect, it } from 'vitest'
 import { buggy, refusing, repaired, Servers, type Sum } from './servers.ts'
 import { itSampled } from '../../support/releaseTier.ts'

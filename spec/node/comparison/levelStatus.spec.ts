@@ -107,7 +107,7 @@ it.each([
   ['another database', 'postgres 17', 0, []],
 ])('the corrections for %s (%s) above level %i', (_, build, level, expected) => {
   const start = stateWith({ catchUp: 'done' })
-  const config = { ...start.config, behavioursUpTo: 8, machine: { hasClock: true, build } }
+  const config = { ...start.config, machine: { hasClock: true, build } }
   const state: State = { ...start, config }
   const levels = new LevelStatus(() => level)
   const names = levels.fieldsAt(state).seal?.corrections ?? []

@@ -1,7 +1,7 @@
 import { concatMap, delay, firstValueFrom, of, pipe } from 'rxjs'
 import { Diverged, type Storage } from 'rxraft'
 import { memory } from 'rxraft/storage/memory'
-import type { VirtualClock } from 'rxraft/testing'
+import type { VirtualClock } from '../../../tools/simulator/time/virtualClock.ts'
 import { expect, it } from 'vitest'
 import { repaired, Servers, type Sum } from './servers.ts'
 

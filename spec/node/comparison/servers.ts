@@ -8,7 +8,8 @@ import {
   type Storage,
 } from 'rxraft'
 import { memory } from 'rxraft/storage/memory'
-import { seeded, type VirtualClock } from 'rxraft/testing'
+import { seeded } from 'rxraft/testing'
+import type { VirtualClock } from '../../../tools/simulator/time/virtualClock.ts'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
 
 type Command = number | string

@@ -105,17 +105,14 @@ it('the check of a start does not wait for a voter under repair', () => {
 })
 
 describe('a leader that cannot answer', () => {
-  it.each([
-    ['transfers its leadership', '0.9', 'a'],
-    ['keeps its leadership in a marble test of 0.8', '0.8', 'b'],
-  ])('%s while it waits for the check of its start', (_, behavesLike, leader) => {
-    const servers = used('abc', { behavesLike })
+  it('transfers its leadership while it waits for the check of its start', () => {
+    const servers = used()
     servers.cluster.crash('c')
     // With one voter against it, the check waits 2 s for the other.
     servers.start({ ...sum, apply: (total: number) => [total + 2, 0] }, 'b', {}, 200)
     expect(lead(servers, 'b', 'ab')).toBe('b')
     servers.cluster.pass(1_300)
-    expect([servers.outcome('b'), leaders(servers, 'ab')]).toEqual(['waits', [leader]])
+    expect([servers.outcome('b'), leaders(servers, 'ab')]).toEqual(['waits', ['a']])
   })
 
   it('keeps its leadership through a short repair', () => {

@@ -5,7 +5,7 @@ import type { Loaded } from '../../../lib/protocol/storage.ts'
 import type { Storage } from '../../../lib/types/adapterTypes.ts'
 import { propose } from '../../../operators/propose.ts'
 import { HandClock, uncaughtDuring } from '../../operators/support.ts'
-import { raft } from '../../support/production.ts'
+import { raft } from '../../support/standIn.ts'
 
 const sum = {
   initial: 0,

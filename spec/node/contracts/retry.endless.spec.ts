@@ -4,7 +4,7 @@ import { defineMachine, type NodeOf } from 'rxraft'
 import { coordinate } from 'rxraft/coordination'
 import { describe, expect, it } from 'vitest'
 import { TestCluster } from '../../adapters/client/harness.ts'
-import { cluster } from '../../support/production.ts'
+import { cluster } from '../../../extensions/testing/cluster.ts'
 
 const broken = (): never => {
   throw new Error('broken')

@@ -5,7 +5,7 @@ import { propose } from 'rxraft/operators'
 import { expectStream } from 'rxraft/testing'
 import { expect, it } from 'vitest'
 import { bank, firstBank } from './bank.ts'
-import { cluster } from '../../support/production.ts'
+import { cluster } from '../../../extensions/testing/cluster.ts'
 
 const scheduler = () => new TestScheduler((actual, expected) => expect(actual).toEqual(expected))
 const traitsOf = ({ code, outcome, retryable }: RaftError) => [code, outcome, retryable]

@@ -180,7 +180,9 @@ compiles('replicas, clients and clusters have the types too', async () => {
   const client: ClientOf<typeof bank> = connect({ servers: [], cluster: '', machine: bank })
   expectTypeOf(client.apply(deposit)).toEqualTypeOf<Promise<'booked'>>()
   expectTypeOf(client.read(balance)).toEqualTypeOf<Promise<number>>()
-  expectTypeOf(client.liveQuery(balance, (a, b) => a - b < 1)).toEqualTypeOf<Observable<number>>()
+  expectTypeOf(client.liveQuery(balance, { isEqual: (a, b) => a - b < 1 })).toEqualTypeOf<
+    Observable<number>
+  >()
   expectTypeOf(valueOf(client.propose(refund)).result).toEqualTypeOf<number>()
   expectTypeOf(
     valueOf(client.commits(1).pipe(ofType('refund'))).command.type,

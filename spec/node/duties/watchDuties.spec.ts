@@ -12,6 +12,7 @@ import { eventually } from '../../../tools/rig/eventually.ts'
 import { loadRelease } from '../../extensions/admin/support.ts'
 import * as NEW from '../../extensions/admin/release.ts'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
+import { positionsOf } from '../../support/positions.ts'
 
 const OLD = await loadRelease('0.7')
 const MINUTE = 60_000
@@ -141,11 +142,11 @@ it.each([
   const world = createWorld(old)
   const { node, settle } = world.servers
   await removeConsumer(world)
-  expect(node('a').consumers()).toHaveProperty('mailer')
+  expect(positionsOf(node('a'))).toHaveProperty('mailer')
   for (const name of ['unknown', 'mailer'])
     await settle(lastValueFrom(node('b').forgetConsumer(name)))
   world.servers.pass(100)
-  expect([node('a').consumers(), node('b').consumers()]).toEqual([{}, {}])
+  expect([positionsOf(node('a')), positionsOf(node('b'))]).toEqual([{}, {}])
 })
 
 it.each<[string, (path: string) => object]>([

@@ -1,6 +1,6 @@
 import { Subject } from 'rxjs'
 import { expect, it } from 'vitest'
-import { VirtualClock } from '../../../extensions/testing/simulation/time/virtualClock.ts'
+import { VirtualClock } from '../../../tools/simulator/time/virtualClock.ts'
 import { growthSince, takeCensus, type Dated } from '../../../node/memory/census.ts'
 import type { Reading } from '../../../node/memory/memoryWatch.ts'
 

@@ -4,7 +4,7 @@ import { latency } from '../../../adapters/transport/memory.ts'
 import { metrics, prometheusText, quantile, type Metrics } from '../../../node/metrics/index.ts'
 import type { RaftNode } from '../../../lib/types/node.ts'
 import type { ClusterOptions } from '../../../extensions/testing/index.ts'
-import { cluster } from '../../support/production.ts'
+import { cluster } from '../../../extensions/testing/cluster.ts'
 
 type Node = RaftNode<number, number, 'total', number>
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { isGood, spareServers } from '../../../node/metrics/index.ts'
+import { isGood, spareServers } from '../../../node/metrics/spareServers.ts'
 
 const spare = (voters: string, good: string, witnesses = '', outgoing = ''): number =>
   spareServers({ voters: [...voters], outgoing: [...outgoing], witnesses: [...witnesses] }, (id) =>

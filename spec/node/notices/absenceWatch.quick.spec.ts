@@ -1,7 +1,7 @@
 import { merge, Subject } from 'rxjs'
 import { raft, type Notice } from 'rxraft'
 import { memory } from 'rxraft/storage/memory'
-import { VirtualClock } from 'rxraft/testing'
+import { VirtualClock } from '../../../tools/simulator/time/virtualClock.ts'
 import { network } from 'rxraft/transport/memory'
 import { expect, it, onTestFinished } from 'vitest'
 

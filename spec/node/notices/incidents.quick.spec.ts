@@ -16,7 +16,7 @@ import { stallWatch } from '../../../node/notices/stallWatch.ts'
 import { warnings } from '../../../node/notices/warnings.ts'
 import { Meter } from '../../../node/metrics/meter.ts'
 import { leaderRole, stateWith, stepWith } from '../../operators/support.ts'
-import { raft } from '../../support/production.ts'
+import { raft } from '../../support/standIn.ts'
 
 const machine = {
   initial: 0,

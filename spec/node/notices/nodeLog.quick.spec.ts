@@ -5,7 +5,8 @@ import type { Storage } from '../../../lib/types/adapterTypes.ts'
 import type { Notice } from '../../../lib/protocol/storage.ts'
 import { warnings } from '../../../node/notices/warnings.ts'
 import { uncaughtDuring } from '../../operators/support.ts'
-import { cluster, raft } from '../../support/production.ts'
+import { cluster } from '../../../extensions/testing/cluster.ts'
+import { raft } from '../../support/standIn.ts'
 
 const machine = { initial: 0, apply: (sum: number, by: number) => [sum + by, sum + by] as const }
 

@@ -1,7 +1,8 @@
 // A normal restart logs no warning: neither the server that restarts, nor its peers.
 import { join } from 'node:path'
 import { Subject } from 'rxjs'
-import { combine, defineMachine, levelOf, raft, type Notice } from 'rxraft'
+import { combine, defineMachine, raft, type Notice } from 'rxraft'
+import { levelOf } from 'rxraft/internal'
 import { coordinate, coordination } from 'rxraft/coordination'
 import { sqlite } from 'rxraft/machine/sqlite'
 import { replica } from 'rxraft/replica'

@@ -1,9 +1,10 @@
 import { filter, NEVER, of, pipe, Subject, throwError, VirtualTimeScheduler } from 'rxjs'
-import { defaultLog, type Notice, type RaftNode, type RaftOptions } from 'rxraft'
+import { type Notice, type RaftNode, type RaftOptions } from 'rxraft'
+import { defaultLog } from 'rxraft/internal'
 import { memory } from 'rxraft/storage/memory'
 import { describe, expect, it } from 'vitest'
 import { CODES } from '../../../node/notices/codes.ts'
-import { raft } from '../../support/production.ts'
+import { raft } from '../../support/standIn.ts'
 
 type State = { readonly names: string[] }
 type Options = Partial<RaftOptions<State, string, State>>

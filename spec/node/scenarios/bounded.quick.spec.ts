@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { ConfigError, NotLeader, Stopped } from '../../../lib/protocol/errors.ts'
 import type { Consistency } from '../../../lib/types/node.ts'
 import { appliedBy, journal, marbles, three, write } from './support.ts'
-import { raft } from '../../support/production.ts'
+import { raft } from '../../support/standIn.ts'
 
 const groups = { p: [['b']], h: undefined }
 
@@ -15,7 +15,7 @@ describe('a query with the bound `within`', () => {
       const confirming = '------------------(q|)'
       const confirmed = by({
         production: '     --------------------(x|)',
-        asReleased: '     ----------------------(x|)',
+        noShortcut: '     ----------------------(x|)',
       })
       const cut$ = hot('  -----------------------p----------------------', groups)
       const within11 = '  -----------------------------(q|)'
@@ -42,17 +42,17 @@ describe('a query with the bound `within`', () => {
       const first = '    -----------------(q|)'
       const asked = by({
         production: '    -------------------(x|)',
-        asReleased: '    ---------------------(x|)',
+        noShortcut: '    ---------------------(x|)',
       })
       const second = '   ---------------------------(q|)'
       const atOnce = by({
         production: '    ---------------------------(z|)',
-        asReleased: '    ---------------------------(x|)',
+        noShortcut: '    ---------------------------(x|)',
       })
       const third = '    ----------------------------(q|)'
       const again = by({
         production: '    ------------------------------(z|)',
-        asReleased: '    --------------------------------(z|)',
+        noShortcut: '    --------------------------------(z|)',
       })
       const end = '      ----------------------------------|'
       const servers = three(scheduler)
@@ -77,12 +77,12 @@ describe('a query with the bound `atLeast`', () => {
       const asked = '      -----------------------(q|)'
       const appliedByB = by({
         production: '      ---------------x--------------------y|',
-        asReleased: '      -----------------x-----------------y-|',
+        noShortcut: '      -----------------x-----------------y-|',
       })
       const two = '        -----------------------(x|)'
       const both = by({
         production: '      ------------------------------------(z|)',
-        asReleased: '      -----------------------------------(z|)',
+        noShortcut: '      -----------------------------------(z|)',
       })
       const end = '        -------------------------------------|'
       const servers = three(scheduler, { partitions$: cut$ })

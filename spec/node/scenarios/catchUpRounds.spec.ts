@@ -1,7 +1,7 @@
 import { interval } from 'rxjs'
 import { expect, it, onTestFinished } from 'vitest'
 import { latency } from '../../../adapters/transport/memory.ts'
-import { VirtualClock } from '../../../extensions/testing/simulation/time/virtualClock.ts'
+import { VirtualClock } from '../../../tools/simulator/time/virtualClock.ts'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
 
 const machine = { initial: 0, apply: (n: number, by: number) => [n + by, n + by] as const }

@@ -5,7 +5,7 @@ import { NotCaughtUp } from '../../../lib/protocol/additions/health/readiness.ts
 import type { NodeId } from '../../../lib/protocol/types.ts'
 import type { Consistency } from '../../../lib/types/node.ts'
 import { journal, three as cluster, write } from './support.ts'
-import { raft } from '../../support/production.ts'
+import { raft } from '../../support/standIn.ts'
 
 /** Starts three servers with `x` and `y`, and restarts all of them at once. */
 function afterPowerLoss() {

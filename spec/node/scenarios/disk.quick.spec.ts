@@ -54,7 +54,7 @@ describe('a slow disk', () => {
       const appliedByA = '-----------------------------------------x---------|'
       const appliedByC = by({
         production: '     ----------------------------------------x----------|',
-        asReleased: '     --------------------------------------------x------|',
+        noShortcut: '     --------------------------------------------x------|',
       })
       const servers = three(scheduler, slow(scheduler, 20, 'bc', 18))
       expectObservable(servers.leaders$).toBe(leads, sets)
@@ -124,7 +124,7 @@ describe('a disk that hangs', () => {
       const termOfA = '0-------1------------------------2---------|'
       const byB = by({
         production: '  ----------------------x-------------y-z----|',
-        asReleased: '  -----------------------x------------y-z----|',
+        noShortcut: '  -----------------------x------------y-z----|',
       })
       const servers = three(scheduler, { ...slow(scheduler, never, 'a', 18), diskStall: 12 })
       expectObservable(servers.leaders$).toBe(leads, sets)

@@ -8,7 +8,7 @@ import type { NodeId } from '../../../lib/protocol/types.ts'
 import type { Storage } from '../../../lib/types/adapterTypes.ts'
 import type { Failure } from '../../../extensions/testing/index.ts'
 import { journal } from './support.ts'
-import { cluster } from '../../support/production.ts'
+import { cluster } from '../../../extensions/testing/cluster.ts'
 import { itSampled } from '../../support/releaseTier.ts'
 
 /** A disk that can be emptied, or restored to an earlier save. */

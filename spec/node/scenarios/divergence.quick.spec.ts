@@ -20,7 +20,7 @@ function careless(): Machine<string, string, string, 'all', string> {
 /** Writes a word every few ms. Returns the errors of servers that differ, with both timings. */
 function expectFailures(
   machine: () => Machine<string, string, string, 'all', string>,
-  failures: string | { production: string; asReleased: string },
+  failures: string | { production: string; noShortcut: string },
   fingerprintEntries: number,
 ): Diverged[] {
   const errors: Diverged[] = []
@@ -45,7 +45,7 @@ function expectFailures(
 
 describe('a machine that is not deterministic', () => {
   it('reports the server that differs, and the others go on [F9]', () => {
-    const stops = { production: '61ms c 12ms |', asReleased: '55ms c 18ms |' }
+    const stops = { production: '61ms c 12ms |', noShortcut: '55ms c 18ms |' }
     const errors = expectFailures(careless, stops, 4)
     expect(errors).toHaveLength(2)
     for (const error of errors) {

@@ -33,7 +33,6 @@ function forwardEarly(ofLeader: object = {}) {
 it.each([
   ['keeps them, so that they wait for no heartbeat', {}, 'xyz'],
   ['keeps no more than a window', { maxInflightMessages: 2 }, 'xy'],
-  ['drops them in a released marble test', { shortcuts: false }, ''],
 ])('a leader that cannot append forwarded commands yet %s', (_, options, atOnce) => {
   const appliedAfter = forwardEarly(options)
   expect(appliedAfter(HEARTBEAT / 2)).toBe(atOnce)

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { latency } from '../../../adapters/transport/memory.ts'
 import { seeded } from '../../../extensions/testing/index.ts'
 import { appliedBy, journal, names, sets, termsOf, marbles, three } from './support.ts'
-import { cluster } from '../../support/production.ts'
+import { cluster } from '../../../extensions/testing/cluster.ts'
 import { withoutCommitNews } from '../../support/withoutCommitNews.ts'
 
 describe('an election of three servers with a latency of 1 ms', () => {
@@ -106,7 +106,7 @@ describe('a leader that crashes', () => {
       const appliedByB = ' ------------------------------x---|'
       const appliedByC = by({
         production: '      -------------------------------x--|',
-        asReleased: '      --------------------------------x-|',
+        noShortcut: '      --------------------------------x-|',
       })
       const servers = three(scheduler, { crash$, link: withoutCommitNews(scheduler) })
       const proposed$ = cold(word).pipe(mergeMap((text) => servers.node('a').propose(text)))

@@ -20,11 +20,11 @@ describe('a proposal to a follower that forwards it', () => {
       const toB = '         -------------(p|)'
       const appliedByB = by({
         production: '       -----------------w-------|',
-        asReleased: '       --------------------w----|',
+        noShortcut: '       --------------------w----|',
       })
       const progress = by({
         production: '       -----------------(qrct|)',
-        asReleased: '       -----------------q--(rct|)',
+        noShortcut: '       -----------------q--(rct|)',
       })
       const end = '         -------------------------|'
       const servers = three(scheduler, { forward: true })

@@ -4,7 +4,7 @@ import { latency, type Cut } from '../../../adapters/transport/memory.ts'
 import type { NodeId } from '../../../lib/protocol/types.ts'
 import { seeded } from '../../../extensions/testing/index.ts'
 import { journal } from './support.ts'
-import { cluster } from '../../support/production.ts'
+import { cluster } from '../../../extensions/testing/cluster.ts'
 import { LONG } from '../../support/releaseTier.ts'
 
 /** When links fail, in ms. By then the cluster has a leader and is idle. */

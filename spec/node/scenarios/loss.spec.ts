@@ -4,7 +4,7 @@ import { latency } from '../../../adapters/transport/memory.ts'
 import type { Message } from '../../../lib/protocol/messages.ts'
 import type { NodeId } from '../../../lib/protocol/types.ts'
 import { journal } from './support.ts'
-import { cluster } from '../../support/production.ts'
+import { cluster } from '../../../extensions/testing/cluster.ts'
 import { itSampled } from '../../support/releaseTier.ts'
 
 const WORDS = [...'pqrstuvwxyz']

@@ -5,7 +5,7 @@ import type { ChangeRefused } from '../../../lib/protocol/errors.ts'
 import type { MembershipChange } from '../../../lib/protocol/types.ts'
 import type { ChangeProgress } from '../../../lib/types/node.ts'
 import { propose } from '../../../operators/propose.ts'
-import { cluster } from '../../support/production.ts'
+import { cluster } from '../../../extensions/testing/cluster.ts'
 
 /** A state machine that stores words and returns their number. */
 const words = {

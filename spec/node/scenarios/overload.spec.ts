@@ -9,7 +9,7 @@ import type { NodeId } from '../../../lib/protocol/types.ts'
 import { propose } from '../../../operators/propose.ts'
 import { query } from '../../../operators/query.ts'
 import { sets, marbles, three, type Journal } from './support.ts'
-import { raft } from '../../support/production.ts'
+import { raft } from '../../support/standIn.ts'
 import { marbles as once } from '../../operators/support.ts'
 
 /** Disks of some servers that take this long for each save, once there is a leader. */

@@ -33,11 +33,11 @@ describe('a leader that is cut off', () => {
       const appliedByA = ' ---------------x---------------------------z---|'
       const appliedByB = by({
         production: '      ---------------x--------------------z----------|',
-        asReleased: '      -----------------x------------------z----------|',
+        noShortcut: '      -----------------x------------------z----------|',
       })
       const appliedByC = by({
         production: '      ---------------x-------------------z-----------|',
-        asReleased: '      -----------------x---------------------z-------|',
+        noShortcut: '      -----------------x---------------------z-------|',
       })
       const servers = three(scheduler, { partitions$: cut$ })
       expectObservable(appliedBy(servers, 'a')).toBe(appliedByA)

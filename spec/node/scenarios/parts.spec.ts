@@ -5,7 +5,7 @@ import { memory } from 'rxraft/storage/memory'
 import { seeded } from 'rxraft/testing'
 import { network } from 'rxraft/transport/memory'
 import { describe, expect, it } from 'vitest'
-import { raft } from '../../support/production.ts'
+import { raft } from '../../support/standIn.ts'
 
 type Release = Machine<unknown, unknown, unknown, unknown, unknown>
 

@@ -22,11 +22,11 @@ describe('a server with a priority', () => {
       const words = '       ---------------------------------------------x----'
       const leads = by({
         production: '       n--------------c----n--------------a 139ms nc 23ms |',
-        asReleased: '       n--------------c----n--------------a 141ms nc 21ms |',
+        noShortcut: '       n--------------c----n--------------a 135ms nc 27ms |',
       })
       const byB = by({
         production: '       ----------------------------------------------x 153ms |',
-        asReleased: '       --------------------------------------------------x 149ms |',
+        noShortcut: '       --------------------------------------------------x 149ms |',
       })
       const end = '         50ms 150ms |'
       const servers = three(scheduler, { priorities, crash$, restart$ })

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { memory } from '../../../adapters/storage/memory.ts'
 import type { DiskRequest } from '../../../lib/protocol/storage.ts'
 import { marbles } from '../../operators/support.ts'
-import { raft } from '../../support/production.ts'
+import { raft } from '../../support/standIn.ts'
 
 it('each step of a proposal is reported when it happens, however slow the machine is', () => {
   const steps: string[] = []

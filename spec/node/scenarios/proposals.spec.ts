@@ -45,7 +45,7 @@ describe('proposals to a leader that is cut off', () => {
       const appliedByA = ' -----------------------------------------a----|'
       const appliedByB = by({
         production: '      -----------------a----------------------------|',
-        asReleased: '      -------------------------------a--------------|',
+        noShortcut: '      -------------------------------a--------------|',
       })
       const servers = three(scheduler, { partitions$: cut$ })
       const progress$ = cold(toA).pipe(

@@ -1,7 +1,7 @@
 import { Subject, timer, VirtualTimeScheduler } from 'rxjs'
 import { expect, it } from 'vitest'
 import type { MembershipChange, Notice } from 'rxraft'
-import { cluster } from '../../support/production.ts'
+import { cluster } from '../../../extensions/testing/cluster.ts'
 
 /** `a` leads `b` and `c`, and `d` waits to be added. Runs an action every 1.5 s, and returns who learns of a removal. */
 function removedAfter(script: (acts: ReturnType<typeof setUp>) => (() => void)[]): string[] {

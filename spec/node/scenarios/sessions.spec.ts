@@ -63,7 +63,7 @@ describe('a command that is proposed again', () => {
       const appliedByA = '  -----------------------------------------x-------|'
       const appliedByB = by({
         production: '       --------------------x----------------------------|',
-        asReleased: '       ----------------------------------x--------------|',
+        noShortcut: '       ----------------------------------x--------------|',
       })
       const servers = three(scheduler, { partitions$: cut$ })
       const its = client(servers, 'x')
@@ -101,7 +101,7 @@ describe('a command that is proposed again', () => {
       const progress = '    -------------------q---------q------------(f|)'
       const applied = by({
         production: '       --------------------x----------------------------|',
-        asReleased: '       ----------------------------------x--------------|',
+        noShortcut: '       ----------------------------------x--------------|',
       })
       const servers = three(scheduler, { partitions$: cut$ })
       const progress$ = cold(toA).pipe(
@@ -144,12 +144,12 @@ describe('a command that is proposed again', () => {
         '         -----------------------------------------------------------------------------|'
       const progress = by({
         production: '       -------------------q------------------------------(rcf|)',
-        asReleased: '       -------------------q-----------------------------(rcf|)',
+        noShortcut: '       -------------------q-----------------------------(rcf|)',
       })
       const restored = by({
         production:
           '--------------------------------------------------r--------------------------|',
-        asReleased:
+        noShortcut:
           '-------------------------------------------------r---------------------------|',
       })
       const servers = three(scheduler, {

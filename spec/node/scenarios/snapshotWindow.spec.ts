@@ -1,5 +1,6 @@
 import { concatMap, delay, filter, map, mergeMap, of, pipe, timer } from 'rxjs'
-import { seeded, type VirtualClock } from 'rxraft/testing'
+import { seeded } from 'rxraft/testing'
+import type { VirtualClock } from '../../../tools/simulator/time/virtualClock.ts'
 import { duplicate, loss, reorder } from 'rxraft/transport/memory'
 import { expect, it } from 'vitest'
 import type { Envelope } from '../../../lib/protocol/messages.ts'

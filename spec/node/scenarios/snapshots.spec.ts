@@ -7,7 +7,7 @@ import { commitsFrom } from '../../../operators/commitsFrom.ts'
 import type { Status } from '../../../lib/types/node.ts'
 import type { Machine } from '../../../lib/types/machine.ts'
 import type { ClusterOptions } from '../../../extensions/testing/index.ts'
-import { cluster } from '../../support/production.ts'
+import { cluster } from '../../../extensions/testing/cluster.ts'
 
 type Words = readonly string[]
 type WordMachine = Machine<Words, string, number, 'all', Words>

@@ -5,7 +5,7 @@ import { memory } from '../../../adapters/storage/memory.ts'
 import { currentStatus } from '../../../extensions/admin/currentStatus.ts'
 import type { Storage } from '../../../node/main.ts'
 import { latency, type LinkOperator } from '../../../adapters/transport/memory.ts'
-import { VirtualClock } from '../../../extensions/testing/simulation/time/virtualClock.ts'
+import { VirtualClock } from '../../../tools/simulator/time/virtualClock.ts'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
 
 const machine = {

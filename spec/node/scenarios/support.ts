@@ -17,20 +17,20 @@ export type Journal = Cluster<string, string, 'all', string>
 
 type Options = Partial<ClusterOptions<string, string, string, 'all', string>>
 
-const withReleasedTiming = new WeakSet<TestScheduler>()
+const withoutShortcuts = new WeakSet<TestScheduler>()
 
 interface Helpers extends RunHelpers {
   /** Picks the line of this run, where the two timings differ. */
-  readonly by: <T>(lines: { readonly production: T; readonly asReleased: T }) => T
+  readonly by: <T>(lines: { readonly production: T; readonly noShortcut: T }) => T
 }
 
-/** Runs a picture of `three` servers twice: as in production, and with the default that released marble tests have drawn. */
+/** Runs a picture of `three` servers twice: with the default options, and with `shortcuts: false`. */
 export function marbles(picture: (helpers: Helpers, scheduler: TestScheduler) => void): void {
-  for (const timing of ['production', 'asReleased'] as const) {
+  for (const timing of ['production', 'noShortcut'] as const) {
     const scheduler = new TestScheduler((actual, expected) =>
       expect(actual, timing).toEqual(expected),
     )
-    if (timing === 'asReleased') withReleasedTiming.add(scheduler)
+    if (timing === 'noShortcut') withoutShortcuts.add(scheduler)
     scheduler.run((helpers) => picture({ ...helpers, by: (lines) => lines[timing] }, scheduler))
   }
 }
@@ -51,7 +51,7 @@ export const three = (scheduler: TestScheduler, options: Options = {}): Journal 
     random: (id) => () => (electionTimeouts[id]! - 6) / 6,
     link: () => latency(1, scheduler),
     scheduler,
-    ...(!withReleasedTiming.has(scheduler) && { shortcuts: true }),
+    shortcuts: !withoutShortcuts.has(scheduler),
     ...options,
   })
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { latency } from '../../../adapters/transport/memory.ts'
 import { marbles } from '../../operators/support.ts'
 import { journal } from './support.ts'
-import { cluster } from '../../support/production.ts'
+import { cluster } from '../../../extensions/testing/cluster.ts'
 
 interface Run {
   readonly isTuned?: boolean

@@ -12,7 +12,7 @@ import type { MembershipChange } from '../../../lib/protocol/types.ts'
 import { commitsFrom } from '../../../operators/commitsFrom.ts'
 import type { ChangeProgress, QueryOptions } from '../../../lib/types/node.ts'
 import { journal } from './support.ts'
-import { cluster } from '../../support/production.ts'
+import { cluster } from '../../../extensions/testing/cluster.ts'
 
 /** Starts servers with visible disks. The test moves the time. `a` has the shortest election timeout. */
 function start(ids: string, witnesses: string, joining = '') {

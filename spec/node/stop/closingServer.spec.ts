@@ -3,7 +3,7 @@ import { createServer, Server } from 'node:http'
 import { connect, type AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { raft } from 'rxraft'
-import { VirtualClock } from 'rxraft/testing'
+import { VirtualClock } from '../../../tools/simulator/time/virtualClock.ts'
 import { expect, it, onTestFinished } from 'vitest'
 
 const REQUEST = 'GET / HTTP/1.1\r\nHost: a\r\n\r\n'

@@ -10,7 +10,8 @@ import {
 import { expect, it } from 'vitest'
 import type { Notice, Storage } from 'rxraft'
 import { memory } from 'rxraft/storage/memory'
-import { cluster, raft } from '../../support/production.ts'
+import { cluster } from '../../../extensions/testing/cluster.ts'
+import { raft } from '../../support/standIn.ts'
 
 const machine = {
   initial: 0,

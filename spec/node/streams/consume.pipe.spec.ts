@@ -2,7 +2,7 @@ import { catchError, connectable, EMPTY, map, noop, retry, share, tap, type Obse
 import { describe, expect, it } from 'vitest'
 import { combine, ConsumerBehind, partsOf } from '../../../node/main.ts'
 import { account, bank, collect, upTo } from './support.ts'
-import { catchUp } from '../../support/production.ts'
+import { catchUp } from '../../support/standIn.ts'
 
 type Commit = { readonly command: number }
 type Commits = Observable<Commit>

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest'
 import { ConfigError, ConsumerBehind, type ConsumeOptions } from '../../../node/main.ts'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
 import { account, bank, brief, collect, upTo } from './support.ts'
+import { positionsOf } from '../../support/positions.ts'
 
 const SHORT_LOG = { snapshotEntries: 3, snapshotTailBytes: 0 }
 
@@ -65,7 +66,7 @@ it('idle consumers write nothing to the log', () => {
   pass()
   const indexes = collect(a.status$, ({ lastIndex }) => lastIndex)
   pass()
-  expect(new Set([...indexes, ...Object.values(a.consumers())]).size).toBe(1)
+  expect(new Set([...indexes, ...Object.values(positionsOf(a))]).size).toBe(1)
 })
 
 it('a handler that fails gets the same commit again, ever later, and the log says so', () => {
@@ -153,7 +154,7 @@ it.each(['a', 'b'])('a consumer holds back compaction until %s forgets it', (id)
   const b = servers.node('b')
   expect(b.history(1)).toHaveLength(9)
   run(servers.node(id).forgetConsumer('mailer'))
-  expect(b.consumers()).toEqual({})
+  expect(positionsOf(b)).toEqual({})
   expect(() => b.history(1)).toThrow('compacted')
 })
 

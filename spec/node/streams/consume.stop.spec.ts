@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { combine, partsOf } from '../../../node/main.ts'
 import { append, Servers } from '../machines/durable/support.ts'
 import { account, bank, brief, collect } from './support.ts'
-import { raft } from '../../support/production.ts'
+import { raft } from '../../support/standIn.ts'
 
 const REFUSED = { code: 'stopped', outcome: 'none' }
 

@@ -1,8 +1,8 @@
 import { runInNewContext } from 'node:vm'
 import { describe, expect, it, vi } from 'vitest'
-import { VirtualClock } from '../../../extensions/testing/simulation/time/virtualClock.ts'
+import { VirtualClock } from '../../../tools/simulator/time/virtualClock.ts'
 import { fixQuery } from '../../../node/streams/queryKey.ts'
-import { raft } from '../../support/production.ts'
+import { raft } from '../../support/standIn.ts'
 import { HIDING_PLACES } from '../../support/hidingPlaces.ts'
 import { collect } from './support.ts'
 

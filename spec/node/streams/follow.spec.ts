@@ -6,8 +6,10 @@ import { journal, write as writeWords } from '../scenarios/support.ts'
 import { marbles } from '../../operators/support.ts'
 import { append, Servers } from '../machines/durable/support.ts'
 import { account, bank, brief, collect, upTo } from './support.ts'
-import { cluster, raft, catchUp } from '../../support/production.ts'
+import { cluster } from '../../../extensions/testing/cluster.ts'
+import { raft, catchUp } from '../../support/standIn.ts'
 import { withoutCommitNews } from '../../support/withoutCommitNews.ts'
+import { positionsOf } from '../../support/positions.ts'
 
 const marks = ({ command, ok, isReplay }: Commit<number>) => [command, ok, isReplay]
 
@@ -302,9 +304,9 @@ describe('a durable machine', () => {
     await world.advance(10)
     server.node.submit(append('x'), { applied: noop, failed: noop })
     await world.advance(10)
-    const positions = server.node.consumers()
+    const positions = positionsOf(server.node)
     await world.settle(server.start().node.ready())
     expect(server.node.history(1)).toMatchObject([{ ok: false }])
-    expect(server.node.consumers()).toEqual({ mailer: positions['mailer']! + 1 })
+    expect(positionsOf(server.node)).toEqual({ mailer: positions['mailer']! + 1 })
   })
 })

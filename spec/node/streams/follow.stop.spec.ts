@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { combine, partsOf } from '../../../node/main.ts'
 import { Servers } from '../machines/durable/support.ts'
 import { account, bank, brief, collect, upTo } from './support.ts'
-import { raft } from '../../support/production.ts'
+import { raft } from '../../support/standIn.ts'
 
 const warningsIn = ({ notices }: ReturnType<typeof bank>): string[] =>
   notices.flatMap(({ level, message }) => (level === 'warn' ? message : []))

@@ -3,7 +3,7 @@ import { describe, expect, it, vi } from 'vitest'
 import { combine, partsOf } from '../../../node/main.ts'
 import { Servers } from '../machines/durable/support.ts'
 import { account, bank, collect, upTo } from './support.ts'
-import { raft } from '../../support/production.ts'
+import { raft } from '../../support/standIn.ts'
 
 describe('subscribers of select', () => {
   it.each(['node', 'part'])('of a %s share one reader', async (kind) => {

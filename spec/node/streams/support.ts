@@ -1,8 +1,9 @@
 import { noop, type Observable } from 'rxjs'
 import type { LinkOperator } from '../../../adapters/transport/memory.ts'
 import type { FollowEvent, Machine, Notice } from '../../../node/main.ts'
-import { VirtualClock, type ClusterOptions } from '../../../extensions/testing/index.ts'
-import { catchUp } from '../../support/production.ts'
+import { type ClusterOptions } from '../../../extensions/testing/index.ts'
+import { VirtualClock } from '../../../tools/simulator/time/virtualClock.ts'
+import { catchUp } from '../../support/standIn.ts'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
 
 /** A balance that refuses an overdraft. */

@@ -6,7 +6,7 @@ import { leaderOf, type State } from '../../../lib/protocol/state.ts'
 import type { DiskRequest, Notice } from '../../../lib/protocol/storage.ts'
 import type { RaftOptions } from '../../../node/main.ts'
 import { seeded } from '../../../extensions/testing/seeded.ts'
-import { VirtualClock } from '../../../extensions/testing/simulation/time/virtualClock.ts'
+import { VirtualClock } from '../../../tools/simulator/time/virtualClock.ts'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
 
 const ids = ['a', 'b', 'c']

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { linearizable } from '../../../extensions/testing/checkers/linearizability/linearizability.ts'
+import { linearizable } from '../../../tools/simulator/checkers/linearizability/linearizability.ts'
 import { effectUnits } from '../../../tools/nemesis/faults/index.ts'
 import { packets } from '../../../tools/nemesis/firewall.ts'
 import { History } from '../../../tools/nemesis/history.ts'

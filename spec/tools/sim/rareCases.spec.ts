@@ -1,14 +1,10 @@
 // Each script reaches its case with any seed. Try more of them with SEEDS=50.
 import { first, noop, switchMap } from 'rxjs'
 import { describe, expect, it } from 'vitest'
-import {
-  LAST_RELEASE,
-  lastIndexIn,
-  type Bug,
-} from '../../../extensions/testing/simulation/application/books.ts'
-import type { ClusterRun } from '../../../extensions/testing/simulation/application/clusterRun.ts'
-import { presets, type Preset } from '../../../extensions/testing/simulation/application/presets.ts'
-import { NO_BUG } from '../../../extensions/testing/simulation/application/world.ts'
+import { LAST_RELEASE, lastIndexIn, type Bug } from '../../../tools/simulator/application/books.ts'
+import type { ClusterRun } from '../../../tools/simulator/application/clusterRun.ts'
+import { presets, type Preset } from '../../../tools/simulator/application/presets.ts'
+import { NO_BUG } from '../../../tools/simulator/application/world.ts'
 import { StorageError } from '../../../lib/protocol/errors.ts'
 import { ASK_MS } from '../../../lib/protocol/comparison/state/comparison.ts'
 import { simulateScript } from '../../../tools/sim/everything.ts'

@@ -9,7 +9,6 @@ export interface DocumentedOption {
   readonly text: string
   readonly range: string | undefined
   readonly default: string
-  readonly isDeprecated: boolean
   /** The last `//` comment above it in the interface: the heading of its table. */
   readonly group: string | undefined
   /** Where its doc comment begins and ends in the file. */
@@ -61,7 +60,6 @@ function describe(
     text,
     range,
     default: member.questionToken === undefined ? 'required' : byDefault,
-    isDeprecated: ts.getJSDocDeprecatedTag(member) !== undefined,
   }
 }
 

@@ -7,10 +7,7 @@ const HEAD = ['option', 'type and range', 'default', 'what it does, and when to 
 /** Fills each `<!-- generated: FILE#INTERFACE … -->` with the options of these interfaces. */
 export const withOptionTables = (page: string): string =>
   fill(page, (places) => {
-    const options = places
-      .split(' ')
-      .flatMap(optionsAt)
-      .filter((it) => !it.isDeprecated)
+    const options = places.split(' ').flatMap(optionsAt)
     return [...new Set(options.map(({ group }) => group))]
       .flatMap((group) => [
         ...(group === undefined ? [] : [`### ${group}`]),

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { JobCluster } from '../../rig/jobs/cluster.ts'
 import type { Daemon } from '../../rig/daemon.ts'
-import type { Prng } from '../../../extensions/testing/simulation/profile/prng.ts'
+import type { Prng } from '../../../extensions/testing/prng.ts'
 import { CRASH, DRAIN_SIGNAL, type Note } from './program.ts'
 
 /** Ends processes and starts them again, also those that a handler has crashed. */

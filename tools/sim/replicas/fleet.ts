@@ -28,7 +28,7 @@ import type { World } from '../../../extensions/replica/loop.ts'
 import { firstSaved, newId, type Saved } from '../../../extensions/replica/rules/profile.ts'
 import type { ReplicaEvent } from '../../../extensions/replica/rules/state.ts'
 import { seeded } from '../../../extensions/testing/seeded.ts'
-import { VirtualClock } from '../../../extensions/testing/simulation/time/virtualClock.ts'
+import { VirtualClock } from '../../simulator/time/virtualClock.ts'
 import { filling } from '../filling.ts'
 import { Network } from './network.ts'
 

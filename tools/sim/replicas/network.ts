@@ -2,7 +2,7 @@ import { Observable } from 'rxjs'
 import type { Envelope, Transport } from 'rxraft'
 import type { Profile } from '../../../extensions/replica/rules/profile.ts'
 import type { Reply } from '../../../extensions/replica/rules/state.ts'
-import type { VirtualClock } from '../../../extensions/testing/simulation/time/virtualClock.ts'
+import type { VirtualClock } from '../../simulator/time/virtualClock.ts'
 
 const PROBE_TIMEOUT_MS = 1_000
 

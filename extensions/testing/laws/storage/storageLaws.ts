@@ -11,7 +11,7 @@ import { snapshotLaws } from './snapshots.ts'
 import { refuseSurplus, refuseUnknownNames } from '../../arguments.ts'
 import { assertEqual, assertFields, assertInvariantError } from '../assertions.ts'
 import { forSeeds, lawsOf, type JestTestFunction, type Law, type TestFunction } from '../law.ts'
-import type { Prng } from '../../simulation/profile/prng.ts'
+import type { Prng } from '../../prng.ts'
 
 /**
  * Adds a test for each law of a storage. `make` returns a new, empty storage; each subscription to it is a restart.

@@ -113,7 +113,7 @@ function testPath(path: Path): void {
       const { site, page, login, add, all, log } = await open(path, {
         maxInFlight: what === 'a small window' ? 1 : 9,
       })
-      const seen = record(page.liveQuery(MINE, () => true))
+      const seen = record(page.liveQuery(MINE, { isEqual: () => true }))
       await all(what === 'no session' ? page.read(MINE) : add(0))
       await site.pass(200)
       let limited = what === 'a rate limit' ? 3 : 0

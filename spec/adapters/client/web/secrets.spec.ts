@@ -108,19 +108,16 @@ const FAULTS: Record<string, (site: VirtualSite, logins: Logins) => Promise<unkn
 
 interface Case {
   readonly fault: string
-  readonly checks: 'allow' | 'deprecated'
   readonly server: 'leader' | 'follower'
   readonly host: 'node' | 'handle'
   readonly seed: number
 }
 
 const CELLS = Object.keys(FAULTS).flatMap((fault) =>
-  (['allow', 'deprecated'] as const).flatMap((checks) =>
-    (['leader', 'follower'] as const).map((server) => ({ fault, checks, server })),
-  ),
+  (['leader', 'follower'] as const).map((server) => ({ fault, server })),
 )
 
-/** Every fifth is in the sample, which has each fault, both kinds of checks, both servers and both hosts. */
+/** Every fifth is in the sample, which has each fault, both servers and both hosts. */
 const CASES = (['node', 'handle'] as const)
   .flatMap((host) => CELLS.map((one) => ({ ...one, host })))
   .map((one, i): Case => ({ ...one, seed: 100 * FIRST_SEED + i }))
@@ -194,9 +191,9 @@ it('every request that needs a check takes part', () => {
   expect(new Set(TYPES)).toEqual(new Set(guarded.map(([type]) => type)))
 })
 
-itSampled(CASES, 11)(
-  'no user gets the secret of another across $fault, with $checks checks on the $host of the $server',
-  async ({ fault, checks, server, host, seed }) => {
+itSampled(CASES, 5)(
+  'no user gets the secret of another across $fault, on the $host of the $server',
+  async ({ fault, server, host, seed }) => {
     // Real timers stand still, so that the speed of the host cannot decide where a request waits.
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval'] })
     onTestFinished(() => void vi.useRealTimers())
@@ -209,7 +206,7 @@ itSampled(CASES, 11)(
       ticks$,
       onCheck: (ticket, isRunning) => visitors.onCheck(ticket, isRunning),
     })
-    const site = await VirtualSite.open(PATHS.ip_hash, logins[checks], seed, {
+    const site = await VirtualSite.open(PATHS.ip_hash, logins.allow, seed, {
       machine: vault,
       log: false,
       hasHandles: host === 'handle',

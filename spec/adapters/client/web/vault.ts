@@ -82,22 +82,6 @@ export class Logins {
     }
   }
 
-  get deprecated(): Options {
-    const fault = (permission: true | string | RaftError) =>
-      permission === true ? undefined : permission
-    const check = (sent: unknown, request?: IncomingMessage) =>
-      this.#check(sent, request).then(fault) as never
-    return {
-      checkCommand: check,
-      checkQuestion: check,
-      checkCommits: (request) => this.#checkCommits(request).then(fault) as never,
-      watch: (topic, request) => {
-        this.world.onCheck((topic as Sent).ticket, false)
-        return this.#topic(tokenOf(request!))
-      },
-    }
-  }
-
   #wait(ms: number): Promise<void> {
     return new Promise((resolve) => this.world.after(ms, resolve))
   }

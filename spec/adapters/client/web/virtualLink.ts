@@ -1,5 +1,5 @@
 import { Duplex } from 'node:stream'
-import type { VirtualClock } from '../../../../extensions/testing/simulation/time/virtualClock.ts'
+import type { VirtualClock } from '../../../../tools/simulator/time/virtualClock.ts'
 
 export interface LinkSpeed {
   readonly roundTrip: number

@@ -5,7 +5,7 @@ import { expect, onTestFinished } from 'vitest'
 import * as z from 'zod'
 import { gotError, gotNotice, outcomeOf, type Remedy } from '../remedy.ts'
 import { buggy, running, Servers, sum } from '../servers.ts'
-import { raft } from '../../../support/production.ts'
+import { raft } from '../../../support/standIn.ts'
 
 const MIB = 1024 * 1024
 const lengths = { initial: 0, apply: (_: number, text: string) => [0, text.length] as const }

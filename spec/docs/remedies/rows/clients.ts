@@ -70,20 +70,18 @@ export const clients: Remedy[] = [
     },
   },
   {
-    title: 'the deprecated checks, moved to `allow` step by step, close the commits',
+    title: 'a check that returns nothing for a good command is made to return true',
     advice: {
-      'notice commits-open': 'replace them with the option `allow`',
       'notice check-failed': 'it should return true',
     },
     async follow() {
       const log = (notice: Notice) => void gotNotice(notice)
       const start = async (options: object) =>
         (await TestCluster.open('a', options, { log })).client()
-      const checkCommand = (by: number) => (by > 5 ? 'at most 5' : undefined)
-      await start({ checkCommand })
-      const moved = await start({ allow: { command: checkCommand } })
+      const faultOf = (by: number) => (by > 5 ? 'at most 5' : undefined)
+      const moved = await start({ allow: { command: faultOf } })
       await fails('rejected', () => moved.apply(5))
-      const client = await start({ allow: { command: (by: number) => checkCommand(by) ?? true } })
+      const client = await start({ allow: { command: (by: number) => faultOf(by) ?? true } })
       expect(await client.apply(5)).toBe('counted to 5')
       await fails('rejected', () => firstValueFrom(client.commits(1)))
     },

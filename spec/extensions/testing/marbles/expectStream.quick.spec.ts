@@ -68,12 +68,14 @@ describe('expectStream', () => {
   it.each([
     ['an object of a class for a plain one', new Count(), { count: 5 }],
     ['another function', { run: () => 1 }, { run: () => 2 }],
-  ])('expectStream accepts %s, as released tests expect', (_, value, x) => {
-    run(() => expectStream(of(value)).toBe('x', { x }))
+  ])('expectStream refuses %s', (_, value, x) => {
+    expect(() => run(() => expectStream(of(value)).toBe('x', { x }))).toThrow("but was   '?'")
   })
 
-  it('expectStream accepts a question mark for a value without a character', () => {
-    run(() => expectStream(of({ count: 6 })).toBe('?', five))
+  it('expectStream refuses a pasted question mark, which would pass for any value', () => {
+    expect(() => run(() => expectStream(of({ count: 6 })).toBe('?', five))).toThrow(
+      'a letter in place of each ?',
+    )
   })
 
   it('the error of expectStream tells the number 2 from the marble 2', () => {

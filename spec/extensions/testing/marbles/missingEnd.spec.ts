@@ -10,11 +10,9 @@ type Servers = ReturnType<typeof cluster>
 type Draw = (servers: Servers, helpers: RunHelpers, scheduler: TestScheduler) => unknown
 
 /** Only `a` runs, and campaigns in vain, which costs the fewest steps. */
-function run(draw: Draw, crashes = 'b', options: object = { behavesLike: '0.8' }): number {
+function run(draw: Draw, crashes = 'b'): number {
   const scheduler = new TestScheduler((actual, expected) => expect(actual).toEqual(expected))
-  scheduler.run(
-    (helpers) => void draw(cluster(2, { ...options, crash$: of(...crashes) }), helpers, scheduler),
-  )
+  scheduler.run((helpers) => void draw(cluster(2, { crash$: of(...crashes) }), helpers, scheduler))
   return scheduler.now()
 }
 
@@ -53,9 +51,4 @@ it.each<[string, Draw]>([
 
 it('a marble test whose servers have all crashed needs no end', () => {
   expect(run((servers) => servers.connect(), 'ab')).toBeLessThan(100)
-})
-
-it('a test without behavesLike may stop its cluster at any time, as in 0.7', () => {
-  const draw: Draw = (servers) => stopAfter(counted$, servers.connect())
-  expect(run(draw, 'b', {})).toBeGreaterThanOrEqual(LONG)
 })

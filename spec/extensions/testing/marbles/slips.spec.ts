@@ -21,7 +21,6 @@ import {
   expectLeader,
   expectStream,
   network,
-  productionCluster,
   seeded,
   slowDisks,
 } from 'rxraft/testing'
@@ -51,14 +50,14 @@ const PARSER = Reflect.get(TestScheduler, 'parseMarbles')
 
 const piped = (input: unknown) => (input as Observable<unknown>).pipe(map(identity))
 
-describe.each(Object.entries({ cluster, productionCluster }))('%s', (_, create) => {
+describe('cluster', () => {
   /** Claims that `a` stays the leader. */
   const test =
     (optionsOf: (hot: Hot) => Options, leader = '11ms a 55ms -') =>
     () =>
       marbles(({ hot }) => {
         const { end = hot('70ms |'), ...options } = optionsOf(hot)
-        const servers = create(3, options)
+        const servers = cluster(3, options)
         servers.failures$.subscribe()
         expectLeader(servers).toBe(leader)
         servers.connect(end as never)
@@ -93,7 +92,7 @@ describe.each(Object.entries({ cluster, productionCluster }))('%s', (_, create) 
         marbles(({ hot }) => {
           const before = name === 'restart$' && { crash$: hot('(bc)') }
           const id = { restart$: 'b', storage: '(abc)' }[name as string] ?? 'a'
-          const servers = create(3, { ...before, [name]: INPUTS[name](hot, '4ms', id) })
+          const servers = cluster(3, { ...before, [name]: INPUTS[name](hot, '4ms', id) })
           expectLeader(servers).toBe(name === 'restart$' ? '50ms -' : '11ms a 40ms -')
           servers.connect(hot(end))
         })
@@ -133,7 +132,7 @@ describe.each(Object.entries({ cluster, productionCluster }))('%s', (_, create) 
   ])('a marble of %s holds although all servers were down', (_, optionsOf) => {
     marbles(({ hot }) => {
       const restarts = { crash$: hot('2ms (abc)'), restart$: hot('5ms (abc)') }
-      const servers = create(3, { ...restarts, ...optionsOf(hot) })
+      const servers = cluster(3, { ...restarts, ...optionsOf(hot) })
       expectStream(servers.leader$('c').pipe(last())).toBe('150ms b')
       servers.connect(hot('150ms |'))
     })
@@ -143,7 +142,7 @@ describe.each(Object.entries({ cluster, productionCluster }))('%s', (_, create) 
     'a server restarts after its stop(), with the crashes "%s"',
     (crashes) => {
       marbles(({ hot }) => {
-        const servers = create(3, { crash$: hot(crashes), restart$: hot('50ms c') })
+        const servers = cluster(3, { crash$: hot(crashes), restart$: hot('50ms c') })
         timer(20).subscribe(() => void servers.node('c').stop())
         expectStream(servers.watch('c', () => 's')).toBe('s 49ms s')
         servers.connect(hot('60ms |'))
@@ -193,7 +192,7 @@ describe.each(Object.entries({ cluster, productionCluster }))('%s', (_, create) 
       (id: string, diagram: string, drawsEnd = false) =>
       () =>
         marbles(({ hot, expectObservable }) => {
-          const servers = create(3, { crash$: hot(`40ms ${id}`) })
+          const servers = cluster(3, { crash$: hot(`40ms ${id}`) })
           const leader$ = servers.leader$('b').pipe(filter(Boolean))
           expectObservable(merge(leader$, NEVER)).toBe(diagram)
           if (drawsEnd) expectObservable(leader$).toBe('11ms a 18ms |')
@@ -236,21 +235,21 @@ describe.each(Object.entries({ cluster, productionCluster }))('%s', (_, create) 
   it.each(['expectStream', 'expectObservable'])('%s fails without connect()', (name) => {
     const run = ({ expectObservable }: RunHelpers) => {
       const check = name === 'expectStream' ? expectStream : expectObservable
-      check(create(3).leader$('a').pipe(filter(Boolean))).toBe('50ms -')
+      check(cluster(3).leader$('a').pipe(filter(Boolean))).toBe('50ms -')
     }
     expect(() => marbles(run)).toThrow('call servers.connect(end$)')
   })
 
   it('a test fails for a marble before connect()', () => {
     const run = ({ hot }: RunHelpers) => {
-      const servers = create(3, { crash$: hot('-a') })
+      const servers = cluster(3, { crash$: hot('-a') })
       timer(5).subscribe(() => servers.connect(timer(5)))
     }
     expect(() => marbles(run)).toThrow('after connect(), which comes at 5 ms')
   })
 
   it('a cluster from before run() is refused in it', () => {
-    const servers = create(3)
+    const servers = cluster(3)
     expect(() => marbles(({ hot }) => servers.connect(hot('-|')))).toThrow('created inside')
     expect(() => marbles(() => expectLeader(servers).toBe('-'))).toThrow('created inside')
   })

@@ -3,15 +3,7 @@ import { concatWith, EMPTY, filter, identity, interval, last, map, NEVER, timer 
 import type { Observable } from 'rxjs'
 import type { RunHelpers } from 'rxjs/testing'
 import { whileLeader } from 'rxraft/operators'
-import {
-  cluster,
-  cuts,
-  expectLeader,
-  expectStream,
-  network,
-  productionCluster,
-  slowDisks,
-} from 'rxraft/testing'
+import { cluster, cuts, expectLeader, expectStream, network, slowDisks } from 'rxraft/testing'
 import { describe, expect, it } from 'vitest'
 import { marbles } from '../../../operators/support.ts'
 
@@ -19,8 +11,7 @@ type Servers = ReturnType<typeof threeServers>
 type Draw = (helpers: RunHelpers, time: string) => object
 type Claim = (servers: Servers, diagram: string, helpers: RunHelpers) => void
 
-const threeServers = (create: typeof cluster, options: object = {}) =>
-  create(3, { behavesLike: '0.8', ...options })
+const threeServers = (options: object = {}) => cluster(3, options)
 
 const leaderOfC = (servers: Servers) => servers.leader$('c').pipe(filter(Boolean))
 
@@ -68,11 +59,11 @@ const REMEDIES = Object.entries<Draw>({
 
 const A_STAYS = '11ms a 100ms -'
 
-describe.each(Object.entries({ cluster, productionCluster }))('%s', (_, create) => {
+describe('cluster', () => {
   describe.each(EXPECTATIONS)('with %s', (_, claim) => {
     const test = (draw: Draw, time: string, diagram: string, end: string) => () =>
       marbles((helpers) => {
-        const servers = threeServers(create, draw(helpers, time))
+        const servers = threeServers(draw(helpers, time))
         claim(servers, diagram, helpers)
         servers.connect(helpers.hot(`${end} |`))
       })
@@ -112,7 +103,7 @@ describe.each(Object.entries({ cluster, productionCluster }))('%s', (_, create) 
     (draw: (helpers: RunHelpers) => object | void, check?: Claim, end = '60ms |') =>
     () =>
       marbles((helpers) => {
-        const servers = threeServers(create, draw(helpers) ?? {})
+        const servers = threeServers(draw(helpers) ?? {})
         check?.(servers, '', helpers)
         servers.connect(helpers.hot(end))
       })
@@ -125,7 +116,7 @@ describe.each(Object.entries({ cluster, productionCluster }))('%s', (_, create) 
 
   it('a marble that asks for what already holds may come before connect()', () => {
     marbles(({ hot }) => {
-      const servers = create(3, { restart$: hot('-a') })
+      const servers = cluster(3, { restart$: hot('-a') })
       timer(5).subscribe(() => servers.connect(timer(5)))
     })
   })
@@ -159,17 +150,9 @@ describe.each(Object.entries({ cluster, productionCluster }))('%s', (_, create) 
     ],
   ])('an unused diagram is no slip: %s', (_, draw) => run(draw)())
 
-  it('a test without behavesLike may stop its servers early, and claim the silence after that', () => {
-    marbles(({ hot }) => {
-      const servers = create(3)
-      expectStream(leaderOfC(servers)).toBe('50ms -')
-      servers.connect(hot('5ms |'))
-    })
-  })
-
   it('one of two clusters may go without the fault of the other', () => {
     marbles(({ hot }) => {
-      const [hit, spared] = [create(3, { crash$: hot('20ms a') }), create(3)]
+      const [hit, spared] = [cluster(3, { crash$: hot('20ms a') }), cluster(3)]
       expectLeader(hit).toBe('11ms a 13ms')
       expectLeader(spared).toBe('11ms a 60ms -')
       hit.connect(hot('22ms |'))

@@ -120,15 +120,18 @@ export class InvariantChecker {
     return outgoing.length === 0 ? [voters] : [voters, outgoing]
   }
 
-  /** What the leader commits first, whether or not its state machine may have it yet. */
+  /** What a server is the first to commit, whether or not its state machine may have it yet. */
   #commits(server: Server, before: State, electorates: readonly (readonly NodeId[])[]): void {
     const { log, commitIndex, role, term } = server.state
     if (commitIndex <= this.committed.length) return
     const isNew = ({ index }: Entry) => index > this.committed.length && index <= commitIndex
-    const news = entriesIn(log).filter(isNew)
+    const news = entriesIn(log)
+      .filter(isNew)
+      .map((it) => this.#withCommand(it))
     // One that is no longer a member leads until it has committed that.
-    demand([role.type, before.role.type].includes('leader'), 'leaders commit first')
-    demand(news.at(-1)!.term === term, 'a leader counts disks for entries of its own term only')
+    const leads = [role.type, before.role.type].includes('leader')
+    demand(leads || server.config.shortcuts, 'without shortcuts, leaders commit first')
+    demand(news.at(-1)!.term === term, 'a server counts disks for entries of its own term only')
     for (const entry of news) {
       const holders = this.servers.filter(({ disk }) => isSame(entryAt(disk, entry.index), entry))
       const isHolder = (id: NodeId): boolean => holders.some((holder) => holder.id === id)
@@ -140,6 +143,12 @@ export class InvariantChecker {
       }
     }
     this.committed = [...this.committed, ...news]
+  }
+
+  /** A witness can be the first to commit an entry, whose command is on another disk. */
+  #withCommand(entry: Entry): Entry {
+    const copies = this.servers.map(({ disk }) => entryAt(disk, entry.index))
+    return copies.find((it) => it?.kind !== 'withheld' && isSame(entry, it)) ?? entry
   }
 
   #handsOut({ state }: Server, before: State, { committed }: Step): void {

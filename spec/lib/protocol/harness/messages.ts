@@ -39,6 +39,9 @@ export const append = (
 ): Append => ({ type: 'append', term, prevIndex, prevTerm, batches, commit })
 
 /** A heartbeat; the entry that it commits is of the leader's own term unless another is given. */
+/** A follower sends this note before each `installed`. */
+export const WINDOW = { type: 'forward', term: 0 } as const
+
 export const heartbeat = (
   term: Term,
   commit: Index = 0,

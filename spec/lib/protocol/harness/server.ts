@@ -37,6 +37,7 @@ export const configOf = (
   checkQuorum: true,
   diskStall: 2_000,
   lease: 0,
+  shortcuts: true,
   maxAppendBytes: 1_000_000,
   maxInflightMessages: 100,
   maxInflightBytes: 1_000_000,

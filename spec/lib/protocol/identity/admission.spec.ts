@@ -61,7 +61,10 @@ describe('a message (rule 4)', () => {
     expect(member.state.cluster.identity).toEqual(SHOP)
     expect(member.state.cluster.identityOnDisk).toEqual(NONE)
     const replies = saveAll(member).flatMap((step) => sentBy(step, 'b'))
-    expect(replies).toEqual([{ type: 'heartbeatReply', term: 1, round: 1 }])
+    expect(replies).toMatchObject([
+      { type: 'readIndex' },
+      { type: 'heartbeatReply', term: 1, round: 1 },
+    ])
     expect(member.state.cluster.identityOnDisk).toEqual(SHOP)
   })
 })

@@ -171,11 +171,11 @@ describe('the option `members` (rule 8)', () => {
   })
 })
 
-describe('forwarded batches before the identity is confirmed, as in production', () => {
+describe('forwarded batches before the identity is confirmed', () => {
   /** Forwards batches with these numbers to a first leader. Returns the numbers that it accepts once it can. */
   function acceptedOf(sequences: readonly number[], options: Options = {}): number[] {
     const member = firstLeader()
-    const config = { ...member.state.config, behavioursUpTo: 6, ...options }
+    const config = { ...member.state.config, ...options }
     member.state = { ...member.state, config }
     const { count, bytes } = command(1, 1)
     const batch = { term: 1, channel: 7, lowest: 0, isRequest: false, count, bytes }
@@ -196,7 +196,6 @@ describe('forwarded batches before the identity is confirmed, as in production',
     ['do not enter the log behind a gap', [0, 2], {}, [0]],
     ['are kept up to a window of messages', [0, 1, 2], { maxInflightMessages: 2 }, [0, 1]],
     ['are kept up to a window of bytes', [0, 1, 2], { maxInflightBytes: 20 }, [0]],
-    ['are dropped under the default timing of marble tests', [0], { behavioursUpTo: 0 }, []],
   ])('forwarded batches %s', (_, sequences, options, accepted) => {
     expect(acceptedOf(sequences, options)).toEqual(accepted)
   })

@@ -54,7 +54,7 @@ describe('§5.3 the leader', () => {
     const cluster = new Cluster('abc', {}, { a: [1, 1, 2], b: [1], c: [1] })
     cluster.elect('a')
     expect(cluster.committed('a').map(({ term }) => term)).toEqual([1, 1, 2, 3])
-    expect(cluster.committed('b')).toEqual([])
+    expect(cluster.committed('b')).toEqual(cluster.committed('a'))
   })
 
   it('§5.3 the leader includes the highest index that it knows to be committed in future messages, heartbeats among them', () => {

@@ -2,7 +2,7 @@ import { initialConfiguration } from '../../../../lib/protocol/members.ts'
 import { describe, expect, it } from 'vitest'
 import { about, Cluster } from '../harness/cluster.ts'
 import { entriesIn, logOf, termsIn } from '../harness/entries.ts'
-import { append, heartbeat } from '../harness/messages.ts'
+import { append, heartbeat, WINDOW } from '../harness/messages.ts'
 import { follower, leader, messagesOf, type Options, type Server } from '../harness/server.ts'
 import {
   applied,
@@ -196,7 +196,7 @@ describe('§7 a follower that lags behind', () => {
       round(cluster)
       for (const { to, message } of cluster.wire) if (to === 'c') sent.add(message.type)
     }
-    expect([...sent].sort()).toEqual(['install'])
+    expect([...sent].sort()).toEqual(['install', 'readIndexReply'])
     sendHeartbeats(cluster)
     expect(cluster.machine('c').state).toEqual(cluster.machine('a').state)
   })
@@ -340,7 +340,8 @@ describe('Figure 13: InstallSnapshot', () => {
   it('§7 it replies and waits for more chunks if done is false (4)', () => {
     const server = follower({ term: 3 })
     server.receive('b', installOf(3, keptOf(9, 3), 0, 40))
-    expect(messagesOf(server.work(), 'b')).toEqual([
+    expect(messagesOf(server.work(), 'b')).toMatchObject([
+      WINDOW,
       { type: 'installed', term: 3, index: 9, end: 40 },
     ])
   })

@@ -1,7 +1,7 @@
 import type { Observable } from 'rxjs'
 import { memory } from '../../../../adapters/storage/memory.ts'
 import { network } from '../../../../adapters/transport/memory.ts'
-import { VirtualClock } from '../../../../extensions/testing/simulation/time/virtualClock.ts'
+import { VirtualClock } from '../../../../tools/simulator/time/virtualClock.ts'
 import { TABLE } from '../../../../lib/protocol/support/tableMark.ts'
 import { Table } from '../../../../lib/table/index.ts'
 import type { TableInternals } from '../../../../lib/table/table.ts'

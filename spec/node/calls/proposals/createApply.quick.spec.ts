@@ -9,7 +9,8 @@ import {
 import { describe, expect, it } from 'vitest'
 import type { NodeId } from '../../../../lib/protocol/types.ts'
 import { raft$ } from '../../../../node/raft.ts'
-import { cluster, raft } from '../../../support/production.ts'
+import { cluster } from '../../../../extensions/testing/cluster.ts'
+import { raft } from '../../../support/standIn.ts'
 
 /** Words in the order in which they were applied; each result is all of them. */
 const words = {

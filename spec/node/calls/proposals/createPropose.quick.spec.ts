@@ -6,7 +6,7 @@ import type { SubmitObserver } from '../../../../lib/types/node.ts'
 import type { ProposalContext } from '../../../../node/calls/proposals/retryableProposal.ts'
 import { createPropose } from '../../../../node/calls/proposals/createPropose.ts'
 import { RequestIds } from '../../../../node/calls/proposals/requestIds.ts'
-import { raft } from '../../../support/production.ts'
+import { raft } from '../../../support/standIn.ts'
 
 it('a proposal that times out says whether it may still take effect', () => {
   const clock = new VirtualTimeScheduler()

@@ -1,8 +1,9 @@
 import { firstValueFrom } from 'rxjs'
 import { beforeEach, describe, expect, it } from 'vitest'
 import { whileLeader } from '../../../../operators/whileLeader.ts'
-import { SimulatedDatabase } from '../../../../extensions/testing/simulation/durable/simulatedDatabase.ts'
+import { SimulatedDatabase } from '../../../../tools/simulator/durable/simulatedDatabase.ts'
 import { append, Servers } from './support.ts'
+import { positionsOf } from '../../../support/positions.ts'
 
 let servers: Servers
 beforeEach(() => void (servers = new Servers()))
@@ -27,7 +28,7 @@ describe('a durable machine with a commit delay', () => {
       await a.append(value)
       await servers.advance(commitDelay)
     }
-    const positions = a.node.consumers()
+    const positions = positionsOf(a.node)
     let commits = 0
     a.running!.unsubscribe()
     a.database = new SimulatedDatabase()
@@ -40,7 +41,7 @@ describe('a durable machine with a commit delay', () => {
     }))
     await servers.advance(2 * commitDelay)
     expect(a.list).toBe('abcdefghijklmnopqrst')
-    expect(a.node.consumers()['mailer']).toBeGreaterThanOrEqual(positions['mailer']!)
+    expect(positionsOf(a.node)['mailer']).toBeGreaterThanOrEqual(positions['mailer']!)
     expect(commits).toBeLessThan(10)
   })
 

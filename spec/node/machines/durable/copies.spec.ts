@@ -1,6 +1,6 @@
 import { concatMap, filter, first, firstValueFrom, lastValueFrom, noop } from 'rxjs'
 import { expect, it } from 'vitest'
-import type { DurableStore } from '../../../../extensions/testing/simulation/durable/simulatedDatabase.ts'
+import type { DurableStore } from '../../../../tools/simulator/durable/simulatedDatabase.ts'
 import { ASK_MS } from '../../../../lib/protocol/comparison/state/comparison.ts'
 import { append, Servers } from './support.ts'
 import { losesLastFingerprint } from './losesLastFingerprint.ts'

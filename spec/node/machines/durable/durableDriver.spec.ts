@@ -6,8 +6,8 @@ import { raft } from '../../../../node/raft.ts'
 import {
   SimulatedDatabase,
   type DurableStore,
-} from '../../../../extensions/testing/simulation/durable/simulatedDatabase.ts'
-import { store } from '../../../../extensions/testing/simulation/workload/store.ts'
+} from '../../../../tools/simulator/durable/simulatedDatabase.ts'
+import { store } from '../../../../tools/simulator/workload/store.ts'
 import { append, Servers } from './support.ts'
 
 let servers: Servers

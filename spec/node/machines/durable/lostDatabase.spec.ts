@@ -1,7 +1,7 @@
 import { firstValueFrom } from 'rxjs'
 import { expect, it } from 'vitest'
 import { DatabaseBehind } from '../../../../lib/protocol/errors.ts'
-import { SimulatedDatabase } from '../../../../extensions/testing/simulation/durable/simulatedDatabase.ts'
+import { SimulatedDatabase } from '../../../../tools/simulator/durable/simulatedDatabase.ts'
 import { Servers } from './support.ts'
 
 async function compacted() {

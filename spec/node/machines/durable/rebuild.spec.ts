@@ -1,6 +1,6 @@
 import { firstValueFrom } from 'rxjs'
 import { describe, expect, it } from 'vitest'
-import { SimulatedDatabase } from '../../../../extensions/testing/simulation/durable/simulatedDatabase.ts'
+import { SimulatedDatabase } from '../../../../tools/simulator/durable/simulatedDatabase.ts'
 import { Servers } from './support.ts'
 
 /** Two servers that have run an upgrade with each of these hashes, of which only the last succeeded. */

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { memory } from '../../../../adapters/storage/memory.ts'
 import { restoreCluster } from '../../../../node/backup/restoreCluster.ts'
-import type { DurableStore } from '../../../../extensions/testing/simulation/durable/simulatedDatabase.ts'
+import type { DurableStore } from '../../../../tools/simulator/durable/simulatedDatabase.ts'
 import { Servers } from './support.ts'
 
 it('the database of a backup belongs to the new cluster on disk, before any later snapshot can come', async () => {

@@ -5,12 +5,12 @@ import { seeded } from '../../../../extensions/testing/seeded.ts'
 import {
   SimulatedDatabase,
   type DurableStore,
-} from '../../../../extensions/testing/simulation/durable/simulatedDatabase.ts'
+} from '../../../../tools/simulator/durable/simulatedDatabase.ts'
 import type {
   Command,
   StoreNode,
   StoreOptions,
-} from '../../../../extensions/testing/simulation/workload/store.ts'
+} from '../../../../tools/simulator/workload/store.ts'
 import { VirtualCluster } from '../../../support/virtualCluster.ts'
 
 export const append = (value: string): Command => ({ type: 'append', key: 'list', value })

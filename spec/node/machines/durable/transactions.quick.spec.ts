@@ -6,9 +6,9 @@ import { Backlog } from '../../../../node/machines/durable/backlog.ts'
 import { Journal } from '../../../../node/machines/durable/journal.ts'
 import { Transactions } from '../../../../node/machines/durable/transactions.ts'
 import { resolveSettings } from '../../../../lib/options/settings.ts'
-import { SimulatedDatabase } from '../../../../extensions/testing/simulation/durable/simulatedDatabase.ts'
-import { VirtualClock } from '../../../../extensions/testing/simulation/time/virtualClock.ts'
-import { store } from '../../../../extensions/testing/simulation/workload/store.ts'
+import { SimulatedDatabase } from '../../../../tools/simulator/durable/simulatedDatabase.ts'
+import { VirtualClock } from '../../../../tools/simulator/time/virtualClock.ts'
+import { store } from '../../../../tools/simulator/workload/store.ts'
 
 /** Applies one batch of commands that take `ms` each, and returns the number of commands in each transaction. */
 function transactionsOf(count: number, length: number, ms: number, otherWorkMs = 0): number[] {

@@ -1,6 +1,6 @@
 import { firstValueFrom, lastValueFrom } from 'rxjs'
 import { expect, it, vi } from 'vitest'
-import { delayed } from '../../../../extensions/testing/simulation/durable/databaseFaults.ts'
+import { delayed } from '../../../../tools/simulator/durable/databaseFaults.ts'
 import { append, Servers } from './support.ts'
 
 it('an upgrade with hashes has no trial, and outlasts its timeout', async () => {

@@ -20,6 +20,7 @@ import { recoverCluster } from 'rxraft/storage/file'
 import { network } from 'rxraft/transport/memory'
 import { eventually } from '../../../../tools/rig/eventually.ts'
 import * as today from './library.ts'
+import { positionsOf } from '../../../support/positions.ts'
 
 export type Library = typeof today
 export type Kind = 'reducer' | 'SQLite'
@@ -121,13 +122,13 @@ export class Journey {
     await a.apply('sent')
     await a.ready()
     const { appliedIndex } = await firstValueFrom(a.status$)
-    await eventually(() => a.consumers()['mailer']! >= appliedIndex)
+    await eventually(() => positionsOf(a)['mailer']! >= appliedIndex)
     mailer.unsubscribe()
     a = await this.start('a', { library })
     await a.ready()
     this.request = { session: await firstValueFrom(a.session()), sequence: 0, lowest: 0 }
     this.owned = a.tools?.openSession && (await firstValueFrom(a.tools.openSession('ann')))
-    this.position = a.consumers()['mailer']!
+    this.position = positionsOf(a)['mailer']!
     const once$ = a.propose('once', { request: this.request })
     await Promise.all([lastValueFrom(once$), lastValueFrom(once$)])
     await a.apply('throws').catch(String)

@@ -23,6 +23,7 @@ import { temporaryDirectories } from '../../../adapters/storage/directories.ts'
 import { released } from '../../../../tools/rig/released.ts'
 import { levelOf } from '../../../support/levelOf.ts'
 import { Journey, NOW, WAYS, type Kind, type Library, type Node } from './journeys.ts'
+import { positionsOf } from '../../../support/positions.ts'
 
 // Every fact against every way on which a state travels. docs/internals/facts.md has the same table.
 
@@ -49,7 +50,7 @@ const codeOf = (error: unknown) => (error as RaftError).code
 async function look(journey: Journey, node: Node): Promise<Seen> {
   await node.ready()
   const trace = firstValueFrom(node.trace$.pipe(filter((it) => it.type === 'step')))
-  const consumers = node.consumers()['mailer'] === journey.position
+  const consumers = positionsOf(node)['mailer'] === journey.position
   const next = await node.apply('next')
   const { comparison, fingerprints, appliedIndex } = (await trace).step.state
   const followed = await firstValueFrom(node.follow({ after: appliedIndex }))

@@ -3,7 +3,7 @@ import { combine, EntryFailed, randomAt, type Machine, type RaftOptions } from '
 import { machineLaws, seeded } from 'rxraft/testing'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { VirtualCluster } from '../../../support/virtualCluster.ts'
-import { cluster } from '../../../support/production.ts'
+import { cluster } from '../../../../extensions/testing/cluster.ts'
 
 type Draw = readonly [now: number | undefined, chance: number | undefined]
 type Draws = readonly Draw[]

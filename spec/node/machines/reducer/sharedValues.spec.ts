@@ -1,6 +1,6 @@
 import { combine, type Machine } from 'rxraft'
 import { Table } from 'rxraft/table'
-import { VirtualClock } from 'rxraft/testing'
+import { VirtualClock } from '../../../../tools/simulator/time/virtualClock.ts'
 import { NEVER, Subject } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import type { Event } from '../../../../lib/protocol/events.ts'

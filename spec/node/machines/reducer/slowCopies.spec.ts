@@ -1,8 +1,8 @@
 import type { Machine } from 'rxraft'
 import { Table } from 'rxraft/table'
-import { VirtualClock } from 'rxraft/testing'
+import { VirtualClock } from '../../../../tools/simulator/time/virtualClock.ts'
 import { expect, it } from 'vitest'
-import { raft } from '../../../support/production.ts'
+import { raft } from '../../../support/standIn.ts'
 
 type Rows = object
 const numbers = Array.from({ length: 1_000 }, (_, i) => i)

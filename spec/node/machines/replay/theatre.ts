@@ -2,7 +2,7 @@ import { map, pipe, type Observable } from 'rxjs'
 import type { DiskRequest, RaftOptions, Storage } from 'rxraft'
 import { memory, memoryDisk } from 'rxraft/storage/memory'
 import { seeded } from 'rxraft/testing'
-import { SimulatedDatabase } from '../../../../extensions/testing/simulation/durable/simulatedDatabase.ts'
+import { SimulatedDatabase } from '../../../../tools/simulator/durable/simulatedDatabase.ts'
 import { VirtualCluster } from '../../../support/virtualCluster.ts'
 import { ALL, booking, first, type Booking, type Seats, type Shop } from './releases.ts'
 

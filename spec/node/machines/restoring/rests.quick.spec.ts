@@ -1,6 +1,6 @@
 import { map, NEVER, startWith, Subject } from 'rxjs'
 import { expect, it } from 'vitest'
-import { VirtualClock } from '../../../../extensions/testing/simulation/time/virtualClock.ts'
+import { VirtualClock } from '../../../../tools/simulator/time/virtualClock.ts'
 import type { Batch } from '../../../../lib/protocol/batch.ts'
 import type { Event } from '../../../../lib/protocol/events.ts'
 import type { Step } from '../../../../lib/protocol/turn.ts'

@@ -27,7 +27,10 @@ describe('deliver', () => {
       const result = '       ------x---y------'
       const subscriber = '   ^----------------!'
       const transport: Transport = (sent) => {
-        expectObservable(sent).toBe(outbound, { a, b })
+        expectObservable(sent).toBe(outbound, {
+          a: { ...a, isLast: false },
+          b: { ...b, isLast: true },
+        })
         return merge(sent.pipe(ignoreElements()), inbound$)
       }
       const heard = { x: receivedAt(6, x), y: receivedAt(10, y) }
@@ -49,17 +52,17 @@ describe('deliver', () => {
         .pipe(deliver(transport))
         .subscribe(),
     )
-    expect(sent).toEqual([a, b, y, x, a, b])
+    expect(sent).toMatchObject([a, b, y, x, a, b])
   })
 
-  it('deliver marks the last message of a step, in real time', () => {
+  it('deliver marks the last message of a step', () => {
     const marks: unknown[] = []
     const transport: Transport = (outbound) =>
       outbound.pipe(
         tap(({ isLast }) => marks.push(isLast)),
         ignoreElements(),
       )
-    const state = stateWith({ config: { ...stateWith().config, behavioursUpTo: 6 } })
+    const state = stateWith()
     const real = { s: stepWith({ state, send: [a, b] }), t: stepWith({ state, send: [a] }) }
     marbles(({ hot }) => hot('s-t', real).pipe(deliver(transport)).subscribe())
     expect(marks).toEqual([false, true, true])
@@ -77,7 +80,7 @@ describe('deliver', () => {
         tap(({ isLast }) => marks.push(isLast)),
         ignoreElements(),
       )
-    const state = stateWith({ config: { ...stateWith().config, behavioursUpTo: 6 } })
+    const state = stateWith()
     const entries = { term: 1, count: 1, bytes: new Uint8Array(4) }
     const numbers = { channel: 1, sequence: 0, lowest: 0, isRequest: false }
     const forward: Envelope = { ...a, message: { type: 'forward', ...numbers, ...entries } }

@@ -1,0 +1,130 @@
+import { ReplayDiffers } from '../../../lib/protocol/errors.ts'
+import type { State } from '../../../lib/protocol/state.ts'
+import type { Step } from '../../../lib/protocol/turn.ts'
+import type { Index, NodeId } from '../../../lib/protocol/types.ts'
+import type { Work } from './application.ts'
+import type { Running, Stage } from './stage.ts'
+import { NO_BUG } from './world.ts'
+
+const TIMEOUT_MS = 120
+
+/** An orderly stop, and what the server's code had done until then. */
+interface Stop extends Work {
+  readonly index: Index
+}
+
+/** Stops servers in order, and checks that a later start notices another state. Acts as the operator of one that refuses it. */
+export class OrderlyStops {
+  readonly #stopping = new Set<NodeId>()
+  readonly #stops = new Map<NodeId, readonly Stop[]>()
+  /** The stop with which each server has yet to compare its replay. */
+  readonly #open = new Map<NodeId, Stop>()
+  /** The failures that each server had at its start: they stay failures, whatever the code does. */
+  readonly #saved = new Map<NodeId, readonly Index[]>()
+
+  constructor(private readonly stage: Stage) {
+    stage.stopped$.subscribe(({ id, error }) => {
+      this.#stopping.delete(id)
+      if (!(error instanceof ReplayDiffers)) return
+      if (error.peers.length > 0) this.#onOutvoted(id, error)
+      else this.#onRefusal(id, error)
+    })
+    stage.step$.subscribe(({ id, step, before }) => {
+      if (this.#stops.has(id) && before?.catchUp !== 'done') this.#onReplay(id, step)
+    })
+  }
+
+  missing(): string | undefined {
+    const [id] = this.#stopping
+    return id && `${id} does not stop`
+  }
+
+  /** `then` runs once the server is down, unless it crashes before. */
+  stop({ id, server }: Running, then: () => void): void {
+    const { stage } = this
+    if (this.#stopping.has(id) || !stage.hasFaults) return
+    this.#stopping.add(id)
+    stage.act('orderlyStop', id)
+    let last = stage.stateOf(id)
+    const steps = stage.step$.subscribe((it) => it.id === id && (last = it.step.state))
+    server.stop(TIMEOUT_MS, () => {
+      steps.unsubscribe()
+      if (last !== undefined) this.#onStopped(id, last)
+      stage.cluster.clock.after(0, then)
+    })
+  }
+
+  #onStopped(id: NodeId, { appliedIndex, catchUp, snapshots, comparison }: State): void {
+    const { application, world, cluster } = this.stage
+    if (world.rules.isDurable || cluster.witnesses.has(id)) return
+    const stop = { ...application.workOf(id), index: appliedIndex }
+    this.#stops.set(id, [...(this.#stops.get(id) ?? []), stop])
+    // A server keeps the hash that it has missed.
+    if (this.#open.has(id)) return
+    if (catchUp === 'done' && !snapshots.restoring && !comparison.difference)
+      this.#open.set(id, stop)
+  }
+
+  #onReplay(id: NodeId, { state, events }: Step): void {
+    const { stage } = this
+    for (const event of events)
+      if (event.type === 'restored') this.#saved.set(id, event.failed ?? [])
+    const { warning } = state.comparison.replay
+    const isCompared = events.some(({ type }) => type === 'replayHashed')
+    if (isCompared && warning?.code === 'replay-differs') {
+      stage.act('changedReplay', id)
+      this.#oldCode(id, warning.message)
+    }
+    const stop = this.#open.get(id)
+    if (stop === undefined) return
+    const covered = state.snapshots.latest?.index ?? 0
+    const changed = this.#changes(id, stop).find((index) => index > covered && index <= stop.index)
+    const isDone = state.catchUp === 'done'
+    const mayGoOn = stage.acceptedLosses.has(id) || !stage.settings.strict
+    stage.demand(
+      !isDone || changed === undefined || (warning !== undefined && mayGoOn),
+      'another state is noticed',
+      () => `${id} goes on, and entry ${changed!} has another effect than before its stop`,
+    )
+    const isSettled = changed === undefined || stage.acceptedLosses.has(id)
+    if ((isCompared || isDone) && isSettled) this.#open.delete(id)
+  }
+
+  /** Starts the old code again, or accepts the loss. */
+  #onRefusal(id: NodeId, { index, message }: ReplayDiffers): void {
+    const { stage } = this
+    const { application, acceptedLosses, chance, cluster } = stage
+    const old = this.#oldCode(id, message)
+    stage.act('refusedState', `${id} at entry ${index}`)
+    if (old !== undefined && chance.is(0.7)) application.bugs.set(id, old.bug)
+    else acceptedLosses.set(id, Math.max(index, acceptedLosses.get(id) ?? 0))
+    cluster.clock.after(20, () => cluster.server(id)!.start())
+  }
+
+  /** The voters contradict a start. The cause may be a bug of its code, or a fault that its state has kept. */
+  #onOutvoted(id: NodeId, { index, message }: ReplayDiffers): void {
+    const { stage } = this
+    const { application, acceptedLosses, chance, cluster } = stage
+    stage.demand(application.firstSplit <= index, 'no false alarm', () => `${id} says: ${message}`)
+    stage.act('outvotedStart', `${id} at entry ${index}`)
+    if (application.workOf(id).bug !== NO_BUG && chance.is(0.7)) application.bugs.set(id, NO_BUG)
+    else acceptedLosses.set(id, Math.max(index, acceptedLosses.get(id) ?? 0))
+    cluster.clock.after(20, () => cluster.server(id)!.start())
+  }
+
+  /** The last stop before which an entry had another effect. Without one, the alarm is false. */
+  #oldCode(id: NodeId, alarm: string): Stop | undefined {
+    const stop = this.#stops.get(id)?.findLast((it) => this.#changes(id, it).length > 0)
+    this.stage.demand(stop !== undefined, 'no false alarm', () => `${id} says: ${alarm}`)
+    return stop
+  }
+
+  /** The entries of which the running code has made something else. */
+  #changes(id: NodeId, { words: before }: Stop): readonly Index[] {
+    const { words } = this.stage.application.workOf(id)
+    const saved = this.#saved.get(id) ?? []
+    return [...words.keys()].filter(
+      (at) => before.has(at) && before.get(at) !== words.get(at) && !saved.includes(at),
+    )
+  }
+}
