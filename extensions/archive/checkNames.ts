@@ -7,6 +7,8 @@ const NAMES = {
   folder: '',
   openArchive: 'machine codec lineage time index force',
   replayArchive: 'machine codec lineage from to query force',
+  from: 'time index',
+  to: 'time index',
   s3: 'endpoint region accessKeyId secretAccessKey',
 }
 

@@ -1,7 +1,7 @@
 // Changes that a command of the application makes. What they refuse is a format: each replay must refuse the same.
 
-import { ConfigError, type PartContext } from 'rxraft'
-import { entryLevel } from 'rxraft/internal'
+import { ConfigError, messageOf, type PartContext } from 'rxraft'
+import { entryLevel, LEVELS } from 'rxraft/internal'
 import { checkNames, warnOnce } from './client/options.ts'
 import { isByOnce, type JobName } from './client/queue.ts'
 import { timetableOf } from './client/timetable.ts'
@@ -24,9 +24,14 @@ import {
 import { levelOf, SINCE, type Rule } from './rules.ts'
 import { checkListedZone } from './timeZones.ts'
 
-/** An old log must replay as it did, so the check begins with a level. */
+/** An old log must replay as it did, and a server of 0.9 may apply the same entry. So the refusal begins with a level. */
 export function checkNamesInCommand(call: string, options: object | undefined): void {
-  checkNames(call, options)
+  try {
+    checkNames(call, options)
+  } catch (error) {
+    if (entryLevel() >= LEVELS.knownOptionsInCommands) throw error
+    warnOnce(`${messageOf(error)}. It is ignored, and from level 8 on fails its command`)
+  }
 }
 
 /** Returns the function that applies commands of coordination within the running one. */

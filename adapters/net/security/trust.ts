@@ -9,6 +9,7 @@ import { certifiedId } from './certificates.ts'
 import { toPem, type Certificates, type CertificateSource } from './credentials.ts'
 import { ANY_SERVER, identityUri } from './identity.ts'
 import type { Security } from './security.ts'
+import { checkNestedNames } from '../../../lib/options/nestedNames.ts'
 
 /** The options that protect connections. `TcpOptions` explains them. */
 export interface Protection {
@@ -82,6 +83,7 @@ export function certifiedName(tls: Certificates, cluster: string): string | unde
     if (typeof given === 'string' || isInstance(given, Uint8Array)) continue
     throw new ConfigError(`tls.${part}`, typeof given, 'PEM text, as a string or bytes')
   }
+  checkNestedNames('tls', tls)
   try {
     createSecureContext({ ca: toPem(tls.ca), cert: toPem(tls.cert), key: toPem(tls.key) })
     return certifiedId(new X509Certificate(toPem(tls.cert)), cluster)

@@ -7,6 +7,7 @@ import { decodeText, encodeText } from '../../net/hello.ts'
 import { ANONYMOUS } from '../../net/security/identity.ts'
 import { openSocket } from './dialer.ts'
 import { resolveSettings, type Settings, type TcpOptions } from './settings.ts'
+import { checkNames } from '../../../lib/options/names.ts'
 
 const MAX_PROBE_BYTES = 16 * 1024
 const MAX_PROBES_PER_SECOND = 200
@@ -26,6 +27,7 @@ export type Prober = (address: string, text: string) => Observable<ProbeReply>
  * belong to the cluster, as peers do. Takes the options of `tcp`, and throws `ConfigError`.
  */
 export function prober(options: TcpOptions): Prober {
+  checkNames('tcp', options)
   const settings = resolveSettings(options)
   const { cluster, locate, security } = settings
   return (address, text) =>

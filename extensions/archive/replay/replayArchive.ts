@@ -59,6 +59,7 @@ export function replayArchive(
 ): Observable<unknown> {
   checkTarget('replayArchive', target)
   checkNames('replayArchive', options)
+  for (const name of ['from', 'to'] as const) checkNames(name, options[name])
   const settings = settingsFor(options ?? {})
   const [from, to] = (['from', 'to'] as const).map((name) =>
     options[name] === undefined ? {} : pointIn(options[name], name),

@@ -59,6 +59,7 @@ const ROWS: Readonly<Partial<Record<number, LevelRow>>> = {
     ],
   },
   7: { keepsOut: '0.7', corrections: [] },
+  8: { keepsOut: '0.9', corrections: [] },
 }
 
 /** The last release that cannot run in a cluster of this level. */

@@ -34,6 +34,8 @@ export const LEVELS = {
   coordinationRuleSet5: 6,
   // Release 0.8.
   coordinationRuleSet6: 7,
+  // Release 0.10.
+  knownOptionsInCommands: 8,
 } as const
 
 // A bundler can drop a pure call, but not a spread, and a page needs no levels.
