@@ -1,0 +1,14 @@
+/** An upgrade step, as a user would carry it out. */
+interface Step {
+  /** The words with which the changelog asks for it. */
+  readonly words: string
+  readonly apply: (code: string) => string
+}
+
+/** The only changes that an example of the last release may need. */
+export const STEPS: readonly Step[] = [
+  {
+    words: 'Delete the option `behavesLike`',
+    apply: (code) => code.replaceAll(/behavesLike: '0\.9',\s*/g, ''),
+  },
+]
