@@ -1,5 +1,6 @@
 // The limits of this process's memory. Each is `Infinity` in a browser.
 import { cgroupLimit } from './cgroups.ts'
+import { optionsOfProcess, ownOptions } from './startOptions.ts'
 
 const MIB = 2 ** 20
 
@@ -38,18 +39,31 @@ function optionsAtStart(flags: string): string | undefined {
 
 /** The bytes of lasting objects at which V8 ends this thread. */
 export function heapLimit(): number {
-  const { getBuiltinModule, versions, env, execArgv = [], constrainedMemory } = runtime() ?? {}
+  const { getBuiltinModule, versions, constrainedMemory } = runtime() ?? {}
   // The heap of Bun has no limit, and its figure grows with the heap.
   if (getBuiltinModule === undefined || versions?.['bun']) return Infinity
-  const atStart = optionsAtStart(execArgv.join(' '))
+  const whole = wholeHeap()
+  const ofThread: ThreadLimits = getBuiltinModule('node:worker_threads').resourceLimits ?? {}
+  const { maxOldGenerationSizeMb: old } = ofThread
+  // Flags of the process override the limits of a thread, and V8's figure shows whether they have.
+  if (old && whole === Math.floor(old * MIB) + 3 * semiSpaceOf(ofThread))
+    return Math.floor(old * MIB)
+  const { commandLine, variable } = old && !versions?.['deno'] ? optionsOfProcess() : ownOptions()
+  const atStart = optionsAtStart(commandLine.join(' '))
   return oldSpace({
-    whole: wholeHeap(),
-    flags: [atStart, ...execArgv].join(' '),
-    doubtful: atStart === undefined ? env?.['NODE_OPTIONS'] : undefined,
-    ofThread: getBuiltinModule('node:worker_threads').resourceLimits,
+    whole,
+    flags: [atStart, ...commandLine].join(' '),
+    doubtful: atStart === undefined ? variable : undefined,
+    ofThread,
     memory: Math.min(getBuiltinModule('node:os').totalmem(), constrainedMemory?.() || Infinity),
     major: parseInt(versions?.node ?? ''),
   })
+}
+
+/** Empty in the main thread. */
+interface ThreadLimits {
+  readonly maxOldGenerationSizeMb?: number | undefined
+  readonly maxYoungGenerationSizeMb?: number | undefined
 }
 
 interface HeapFacts {
@@ -57,13 +71,19 @@ interface HeapFacts {
   readonly flags: string
   /** Flags that the program may have set after its start, as dotenv does. They count if they explain `whole`. */
   readonly doubtful?: string | undefined
-  readonly ofThread: { readonly maxOldGenerationSizeMb?: number | undefined } | undefined
+  readonly ofThread: ThreadLimits
   /** What Node.js takes for the memory of its host. */
   readonly memory: number
   readonly major: number
 }
 
-/** V8 does not tell the limit of its old space, so this repeats how Node.js sets it. */
+/** V8 rounds each of its three spaces for young objects up to a power of two. */
+const rounded = (semiSpace: number): number => Math.max(MIB, 2 ** Math.ceil(Math.log2(semiSpace)))
+
+const semiSpaceOf = (ofThread: ThreadLimits): number =>
+  rounded((Number(ofThread.maxYoungGenerationSizeMb) * MIB) / 3)
+
+/** V8 tells only the sum of its old and young spaces, so this repeats how it divides them. */
 export function oldSpace({
   whole,
   flags,
@@ -72,32 +92,38 @@ export function oldSpace({
   memory,
   major,
 }: HeapFacts): number {
-  // Young objects get three spaces. By default each is a share of the old space, up to a largest size.
+  // By default each young space is a share of the old space, up to a largest size.
   const [share, largest] = major < 23 ? [128, 16 * MIB] : [32, 64 * MIB]
   const all = spacesIn(`${doubtful} ${flags}`, memory)
-  // V8 rounds a young space up to a power of two.
-  const young = 3 * (2 ** Math.ceil(Math.log2(all.semiSpace)) || largest)
-  const fits = all.old ? all.old < whole && whole <= all.old + young : young < whole
-  const { old, semiSpace } = fits ? all : spacesIn(flags, memory)
-  const given = old || Number(ofThread?.maxOldGenerationSizeMb) * MIB
-  const usual = Math.min(whole / (share + 3), largest)
-  return Math.floor(given < whole ? given : whole - 3 * (semiSpace || usual))
+  const young = 3 * (all.semiSpace || semiSpaceOf(ofThread) || largest)
+  const fits = all.old
+    ? all.old < whole && (all.hasTotal || whole <= all.old + young)
+    : young < whole
+  const { old, semiSpace, hasTotal } = fits ? all : spacesIn(flags, memory)
+  if (old < whole) return Math.floor(old)
+  const usual = Math.min(rounded(whole / (share + 3)), largest)
+  return whole - 3 * (semiSpace || (!hasTotal && semiSpaceOf(ofThread)) || usual)
 }
 
 /** `NaN` where no flag says it. */
 interface Spaces {
   readonly old: number
   readonly semiSpace: number
+  /** With `--max-heap-size`, V8 ignores the limits of a thread. */
+  readonly hasTotal: boolean
 }
 
 function spacesIn(flags: string, memory: number): Spaces {
+  // V8 takes 0 for no flag.
   const flag = (name: string): number => {
     const pattern = new RegExp(`-${name.replaceAll('-', '[-_]')}[= ]"?([\\d.]+)`, 'g')
-    return Number([...flags.matchAll(pattern)].at(-1)?.[1])
+    return Number([...flags.matchAll(pattern)].at(-1)?.[1]) || NaN
   }
+  const share = flag('max-old-space-size-percentage') / 100
   return {
-    old: (flag('max-old-space-size-percentage') / 100) * memory || flag('max-old-space-size') * MIB,
-    semiSpace: flag('max-semi-space-size') * MIB,
+    old: (Math.floor((share * memory) / MIB) || flag('max-old-space-size')) * MIB,
+    semiSpace: rounded(flag('max-semi-space-size') * MIB),
+    hasTotal: flag('max-heap-size') > 0,
   }
 }
 

@@ -64,6 +64,15 @@ it.each([
   ['a lower parent', '0::/pod/app', { '/pod/memory.max': '5\n', '/pod/app/memory.max': '9\n' }, 5],
   ['version 1', '5:cpu:/b\n4:memory:/a/b\n0::/', { '/memory/a/memory.limit_in_bytes': '5\n' }, 5],
   ['version 1 in Docker', '4:memory:/docker/1', { '/memory/memory.limit_in_bytes': '5\n' }, 5],
+  [
+    'version 1 with a task that the container cannot see',
+    '9:memory:/ecs/task/container',
+    {
+      '/memory/memory.limit_in_bytes': '9223372036854771712\n',
+      '/memory/memory.stat': 'rss 1\nhierarchical_memory_limit 5\nhierarchical_memsw_limit 3\n',
+    },
+    5,
+  ],
 ])('the limit of %s', (_, groups, files: Record<string, string>, expected) => {
   const read = (path: string) =>
     path === '/proc/self/cgroup' ? groups : (files[path.replace('/sys/fs/cgroup', '')] ?? '')
