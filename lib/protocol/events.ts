@@ -96,6 +96,8 @@ export type Event =
       readonly isLast: boolean
       /** With the last chunk: a consumer still needs the entries after this one. */
       readonly keepAfter?: Index
+      /** Commands wait for the end of this snapshot. */
+      readonly isUrgent?: true
     })
   /** The state machine gives no snapshot of its present state. */
   | { readonly type: 'captureRefused'; readonly at: Millis; readonly error: Error }

@@ -43,6 +43,8 @@ export interface WriteChunk {
   readonly isLast: boolean
   /** With the last chunk: the CRC-32 that the whole snapshot must have. `undefined` if it is not known. */
   readonly checksum: number | undefined
+  /** Commands wait for the end of this snapshot, so a storage that rests between chunks should not. */
+  readonly isUrgent?: true
 }
 
 /** Asks for a chunk of the newest snapshot. */
@@ -135,7 +137,7 @@ export interface ChunkRead {
   readonly isLast: boolean
   /** With the last chunk: CRC-32 of the whole snapshot. */
   readonly checksum: number | undefined
-  /** With the first of several chunks: bytes of the whole snapshot. Without it, a start cannot tell how much memory it needs. */
+  /** With the first of several chunks: bytes of the whole snapshot. */
   readonly size?: number
 }
 

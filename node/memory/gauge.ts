@@ -38,6 +38,15 @@ const SMALL_HEAP = 96 * 2 ** 20
 export const highLevel = (heap: number): number => (heap < SMALL_HEAP ? 0.65 : 0.7)
 export const fullLevel = (heap: number): number => (heap < SMALL_HEAP ? 0.75 : 0.9)
 
+/** In a smaller heap, the young generation takes much of what is left above 80 %, and V8 collects without a pause. */
+const ROOMY_HEAP = 1024 * 2 ** 20
+
+/** Up to this share, the readers of an old state may keep rows alive that commands have replaced. */
+export const heldLevel = (heap: number): number => (heap < ROOMY_HEAP ? highLevel(heap) : 0.8)
+
+/** V8 gives up about here. */
+export const LAST = 0.97
+
 /** An option of `raft()` for `sameHost`: all members share this container. */
 export const SHARES_HOST: unique symbol = /* @__PURE__ */ Symbol.for('rxraft.sharesHost')
 

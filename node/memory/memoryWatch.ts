@@ -1,11 +1,9 @@
 import { defer, Observable, of, Subject, take } from 'rxjs'
 import type { Index, Millis } from '../../lib/protocol/types.ts'
 import type { MemoryUsage } from '../../lib/types/toolTypes.ts'
-import { fullLevel, highLevel, type Gauge, type Sizes, type Usage } from './gauge.ts'
+import { fullLevel, highLevel, LAST, type Gauge, type Sizes, type Usage } from './gauge.ts'
 import { BELOW, markAfter, MOSTLY, RELEASE, UNKNOWN } from './mark.ts'
 
-/** V8 gives up about here. */
-export const LAST = 0.97
 const CRITICAL = 0.94
 
 /** Bytes a millisecond: more than commands can add. */

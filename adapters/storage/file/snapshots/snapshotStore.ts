@@ -193,6 +193,7 @@ export class SnapshotStore {
       this.#writer = await SnapshotWriter.create(this.files, this.#location, chunk.mark, throttle)
     }
     const writer = this.#writer!
+    if (chunk.isUrgent) writer.hurry()
     await writer.add(chunk.bytes)
     if (!chunk.isLast) return true
     if (!isComplete(draft, chunk)) return false

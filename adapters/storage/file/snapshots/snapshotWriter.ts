@@ -54,7 +54,7 @@ export class SnapshotWriter {
     private readonly fd: number,
     private readonly meta: SnapshotMeta,
     private readonly header: number,
-    private readonly throttle: IoThrottle | undefined,
+    private throttle: IoThrottle | undefined,
   ) {
     this.#position = header
     this.#writeBytes = throttle === undefined ? UNTHROTTLED_BYTES : CHUNK_BYTES
@@ -78,6 +78,11 @@ export class SnapshotWriter {
       throw error
     })
     return writer
+  }
+
+  /** Leaves out the rests from now on. */
+  hurry(): void {
+    this.throttle = undefined
   }
 
   /** Adds bytes to the snapshot. */
