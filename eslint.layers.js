@@ -110,7 +110,6 @@ export const EXCEPTIONS = {
   // Memory is real, and this timer must not keep the process alive.
   'node/memory/memoryWatch.ts': ['performance', 'setTimeout'],
   'node/memory/collect.ts': ['setInterval'],
-  'node/machines/restoring/heapWarning.ts': ['performance'],
   // These files look for a real file in real time.
   'adapters/storage/file/log/logWriter.ts': ['performance'],
   'adapters/storage/missingLog.ts': ['performance'],
@@ -230,7 +229,6 @@ export const layers = [
   imports(['lib/codec/msgpackr.ts'], [...RX, './lib/*', 'msgpackr/index-no-eval'], {
     allowTypes: ['msgpackr*'],
   }),
-  imports(['lib/boundary/selfWaits.ts'], [...RX, './lib/*'], { allowTypes: ['node:async_hooks'] }),
   imports(['lib/table/btree.ts'], ['./lib/*', 'sorted-btree*']),
   adapters(['adapters/'], ADAPTER_VALUES),
   adapters(['adapters/disk/'], ADAPTER_VALUES, []),

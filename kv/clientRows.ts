@@ -21,10 +21,10 @@ const eachCall = (rowOf: (name: Call) => BoundaryRow): Record<Call, BoundaryRow>
 
 /** One row for each member of a client of the store. */
 const ROWS = {
-  ...eachCall((name) => ({ kind: 'call', instead: `await store.promises.${name}() instead` })),
+  ...eachCall(() => ({ kind: 'call' })),
   promises: { kind: 'plain', members: eachCall(() => ({ kind: 'promise' })) },
   watch: { kind: 'stream', takes: 2 },
-  connection$: { kind: 'stream', instead: false },
+  connection$: { kind: 'stream', isHot: true },
   close: { kind: 'plain' },
 } satisfies Record<string, BoundaryRow>
 

@@ -1,5 +1,4 @@
 import { resolve } from 'node:path'
-import type { Coordinating } from '../../lib/support/coordinating.ts'
 import { ConfigError } from '../../lib/protocol/errors.ts'
 import type { DatabasePart } from '../../node/combine/types.ts'
 import type { DurableHost, DurableMachine } from '../../lib/types/durableMachine.ts'
@@ -104,8 +103,7 @@ function inThisThread<C, R, Q, A>(
   const withHandlers: DatabasePart['withHandlers'] = (wrap) =>
     inThisThread(file, { ...options, ...wrap(options) })
   const machine = inTurn(file, localMachine(file, options))
-  const { hasCoordination } = Object(Reflect.get(options, 'query')) as Coordinating
-  return Object.assign(machine, { withHandlers, hasCoordination })
+  return Object.assign(machine, { withHandlers })
 }
 
 /** With jsdom, the global `URL` is not that of Node.js. */

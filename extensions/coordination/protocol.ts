@@ -297,6 +297,11 @@ export interface QueueInfo extends Readonly<Record<JobState, number>> {
   readonly maxRunning?: number
   /** The number of stored schedules. Absent without any. */
   readonly schedules?: number
+  /**
+   * The earliest `next` of its stored schedules, or 0 while one is not planned. It stays in the past while no server fires
+   * schedules. Only in an overview, and only if that schedule is among the next 256 of the cluster.
+   */
+  readonly nextFiring?: number
   /** The firings of its schedules that did not run. Absent before the first one. */
   readonly dropped?: DroppedFirings
   /** When the oldest job at the head of a priority or behind a key was added, in ms since 1970. */

@@ -6,13 +6,13 @@ import type { ReplicaCalls, ReplicaNode } from './node.ts'
 type AnyReplica = ReplicaNode<never, never>
 type OwnMembers = ReplicaCalls & Pick<AnyReplica, 'ready' | 'trace$' | 'removed$'>
 
-const HOT: BoundaryRow = { kind: 'stream', instead: false }
+const HOT: BoundaryRow = { kind: 'stream', isHot: true }
 
 /** One row for each member that a replica adds to its node, or replaces. */
 export const REPLICA_ROWS: BoundaryRows<OwnMembers> = {
   ready: { kind: 'promise', hasOptions: true },
   resize: { kind: 'promise', takes: 1 },
-  leave: { kind: 'promise', hasOptions: true, refuses: 'never', waitsForHandlers: true },
+  leave: { kind: 'promise', hasOptions: true, refuses: 'never' },
   status$: { ...HOT, copies: 'changes' },
   waiting$: { ...HOT, copies: 'value' },
   isReady$: HOT,

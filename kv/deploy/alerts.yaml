@@ -147,7 +147,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} is near its {{ $labels.resource }} limit.'
-          description: Delete data, or raise the limit on one server after another. For memory, the warning `memory-high` in its log names the limit, and the largest table or queue. See docs/operate/limits.md.
+          description: Delete data, or raise the limit on one server after another. For memory, the warning `memory-high` in its log names the limit. See docs/operate/limits.md.
 
       - alert: RxraftLimitReached
         expr: rxraft_limit_reached == 1

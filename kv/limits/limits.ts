@@ -88,8 +88,8 @@ export class Limits {
     this.ownLimit = {
       maxMemory,
       refusal: (server) => this.refusal([server])!,
-      warning: (largest) =>
-        `${options.id} is near its limit of ${this.#memoryLimit()}${largest}. Delete keys, or raise the limit`,
+      warning: () =>
+        `${options.id} is near its limit of ${this.#memoryLimit()}. Delete keys, or raise the limit`,
     }
   }
 

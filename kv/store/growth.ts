@@ -1,6 +1,6 @@
 import type { Growth } from 'rxraft/internal'
 import { coordinationMachine } from './coordination.ts'
-import { KEY_BYTES, RECORD_BYTES } from './memoryUses.ts'
+import { KEY_BYTES, RECORD_BYTES } from './memorySize.ts'
 import type { Store } from './state.ts'
 import type { Command } from './types.ts'
 

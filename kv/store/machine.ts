@@ -1,11 +1,11 @@
 import type { ApplyContext, Index, Machine } from 'rxraft'
 import type { CoordinationCommand } from 'rxraft/coordination'
-import { MEMORY_USES } from 'rxraft/internal'
+import { BYTES_OF } from 'rxraft/internal'
 import { coordinationMachine, isForCoordination } from './coordination.ts'
 import { recordOf, NO_RECORDS, addRecord, nameOfRecord } from './idempotencyRecords.ts'
 import { compareKeys } from './keys.ts'
 import { EMPTY_KEYSPACE, expiredKeys, withEntry, withoutEntry, type Keyspace } from './keyspace.ts'
-import { memoryOfStore, memoryUses } from './memoryUses.ts'
+import { memoryOfStore } from './memorySize.ts'
 import { decodeSortable } from './sortableNumber.ts'
 import { snapshotPieces, withPiece, type Piece } from './snapshot.ts'
 import type { Store } from './state.ts'
@@ -36,7 +36,7 @@ export const store: Machine<Store, Command, Result, Query, QueryResult> = {
   snapshot: snapshotPieces,
   fingerprint,
   restore: (state, piece) => withPiece(state, piece as Piece),
-  ...{ [MEMORY_USES]: memoryUses },
+  ...{ [BYTES_OF]: memoryOfStore },
 }
 
 function apply(state: Store, command: Command, context: ApplyContext): readonly [Store, Result] {

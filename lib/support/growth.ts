@@ -15,8 +15,8 @@ export interface OwnLimit {
   readonly maxMemory: number | undefined
   /** Stands in for `NoSpace`. */
   refusal(server: string): Error
-  /** The text of `memory-high`. `largest` is a clause to append, or empty. */
-  warning(largest: string): string
+  /** The text of `memory-high`. */
+  warning(): string
 }
 
 export interface Growing {

@@ -51,14 +51,7 @@ export function combine(parts: Parts | DatabaseParts, given: AnyOptions = {}): o
       ? combineReducers(parts as Parts, options)
       : combineInDatabase(parts as DatabaseParts, host, options)
   const hiddenParts = hiddenPartsOf(parts, options, host !== undefined)
-  const hasCoordination = 'inDatabase' in Object(parts['coordination'])
-  const own = {
-    parts,
-    main: options.main,
-    upgrades: options.upgrades,
-    hiddenParts,
-    hasCoordination,
-  }
+  const own = { parts, main: options.main, upgrades: options.upgrades, hiddenParts }
   // In a database, the data of services takes no memory.
   const growth = host === undefined && combineGrowth(parts as Parts, options.main)
   return Object.assign(machine, own, combineRules(parts, options), growth)

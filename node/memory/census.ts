@@ -4,6 +4,7 @@ import {
   EMPTY,
   exhaustMap,
   filter,
+  identity,
   ignoreElements,
   interval,
   map,
@@ -14,12 +15,12 @@ import {
 } from 'rxjs'
 import type { MonoTypeOperatorFunction, SchedulerLike } from 'rxjs'
 import type { Index } from '../../lib/protocol/types.ts'
-import { declaredUses } from '../../lib/support/memoryUses.ts'
+import { declaredBytes } from '../../lib/support/declaredBytes.ts'
 import { count } from './count.ts'
 import type { Sizes } from './gauge.ts'
+import type { HeldStates } from './heldStates.ts'
 import { MOSTLY } from './mark.ts'
 import type { Reading } from './memoryWatch.ts'
-import { sumOf } from './stateUses.ts'
 
 /** What a state takes. */
 export interface Census {
@@ -39,6 +40,7 @@ interface Counted {
   readonly state: () => unknown
   /** `undefined` during a restore, which must be able to drop the old state. */
   readonly applied: () => Index | undefined
+  readonly held?: Pick<HeldStates, 'during'> | undefined
 }
 
 /** Below this share of the memory, every state has room for its snapshot. */
@@ -117,6 +119,7 @@ export function takeCensus(
       tap((result) => keep({ ...result, heap, applied })),
       // A proxy in the state has thrown.
       catchError(() => EMPTY),
+      of.held?.during() ?? identity,
     )
   }
   return connect((reading$) =>
@@ -133,10 +136,10 @@ export function* census(
   const whole = yield* count(wholeStates(machine, state), 2 * size, false)
   const counted = { objects: whole.objects, objectBytes: whole.bytes }
   if (!isNear) return { ...counted, bytes: undefined }
-  const declared = declaredUses(machine, state)
+  const declared = declaredBytes(machine, state)
   if (declared === undefined && mayHideData(machine, state))
     return { ...counted, bytes: MOSTLY * size }
-  const { bytes } = declared ? sumOf(declared) : yield* count(state, MOSTLY * size, true)
+  const bytes = declared ?? (yield* count(state, MOSTLY * size, true)).bytes
   return { ...counted, bytes }
 }
 
@@ -154,7 +157,8 @@ function wholeStates({ parts, snapshot }: Whole, state: unknown): unknown[] {
 /** A machine has `snapshot` for a class, whose private fields no count can see. So its memory counts as the cluster's. */
 function mayHideData({ parts, snapshot }: Whole, state: unknown): boolean {
   if (typeof state !== 'object' || state === null) return false
-  if (parts === undefined) return snapshot !== undefined && declaredUses(state, state) === undefined
+  if (parts === undefined)
+    return snapshot !== undefined && declaredBytes(state, state) === undefined
   const states = state as Readonly<Record<string, unknown>>
   return Object.keys(parts).some((name) => mayHideData(parts[name]!, states[name]))
 }

@@ -1,8 +1,8 @@
 import { ownMemory } from '../../lib/codec/memory.ts'
 import { isTable } from '../../lib/protocol/support/tableMark.ts'
 import { isObject } from '../../lib/results/search.ts'
-import { declaredUses } from '../../lib/support/memoryUses.ts'
-import { containerOf } from './samples.ts'
+import { declaredBytes } from '../../lib/support/declaredBytes.ts'
+import { partsOf } from './parts.ts'
 
 interface Count {
   readonly bytes: number
@@ -39,10 +39,10 @@ export function* count(root: unknown, enough: number, withTables: boolean): Gene
       recent.add(value)
       objects++
       bytes += ownMemory(value)
-      const uses = declaredUses(value, value)
-      if (uses !== undefined) for (const use of withTables ? uses : []) bytes += use.bytes
+      const declared = declaredBytes(value, value)
+      if (declared !== undefined) bytes += withTables ? declared : 0
       else if (!ArrayBuffer.isView(value) && (withTables || !isTable(value)))
-        open.push({ value, before, parts: containerOf(value).parts() })
+        open.push({ value, before, parts: partsOf(value) })
     }
   }
   return { bytes, objects }

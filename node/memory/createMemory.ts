@@ -15,13 +15,13 @@ import type { Event } from '../../lib/protocol/events.ts'
 import { bytesAfter } from '../../lib/protocol/log.ts'
 import type { State } from '../../lib/protocol/state.ts'
 import type { MemoryUsage } from '../../lib/types/toolTypes.ts'
+import type { Facts } from '../machines/common/facts.ts'
 import type { MachineDriver } from '../machines/driver.ts'
 import type { Reporting } from '../notices/notices.ts'
 import { growthSince, logLimit, reserveOf, takeCensus, type Dated } from './census.ts'
 import { DataOfMachine } from './dataOfMachine.ts'
 import { fullLevel, gaugeOfProcess, processesOf, withContainer } from './gauge.ts'
-import { bytesBesideState, describeLargest, describeOwn, type Holdings } from './largest.ts'
-import { MemoryWatch, type Reading } from './memoryWatch.ts'
+import { MemoryWatch } from './memoryWatch.ts'
 import { reportRoom, roomOf, withNotices } from './reportMemory.ts'
 
 interface Settings extends Reporting {
@@ -59,17 +59,14 @@ export function createMemory(
     processes = processesOf(options, dispatcher().state)
     return catchUp === 'done' && snapshots.restoring === undefined ? appliedIndex : undefined
   }
-  const holdings = () => {
-    const { log } = dispatcher().state
-    const entries = { count: log.lastIndex - log.base.index, bytes: bytesAfter(log, 0) }
-    return { machine, driver, log: entries }
-  }
   const { maxMemory } = data.ownLimit ?? {}
   const limited =
     gauge && maxMemory ? withContainer(gauge, maxMemory / fullLevel(gauge.limits.heap)) : gauge
   let census: Dated | undefined
   const held = () =>
-    census?.bytes === undefined ? undefined : census.bytes + bytesBesideState(holdings())
+    census?.bytes === undefined
+      ? undefined
+      : census.bytes + bytesBesideState(dispatcher().state, driver.facts())
   const watch =
     limited &&
     new MemoryWatch(limited, {
@@ -87,10 +84,14 @@ export function createMemory(
   )
   const state = () => driver.reducer?.view().state
   const reading$ = (watch?.reading$ ?? EMPTY).pipe(
-    takeCensus({ machine, applied, state }, scheduler, (latest) => (census = latest)),
+    takeCensus(
+      { machine, applied, state, held: driver.held },
+      scheduler,
+      (latest) => (census = latest),
+    ),
     // A small state is counted at once, in time for the first warning.
     map((it) => watch!.withOwner(it)),
-    withNotices(notices, (it) => whoHas(it, holdings(), held()), refuseWhenFull, data.ownLimit),
+    withNotices(notices, held, refuseWhenFull, data.ownLimit),
   )
   // Only `grows` makes the other servers act on it. A machine in a thread declares that once it is open.
   const isReported$ = isFull$.pipe(switchMap((isFull) => (isFull ? declared$ : of(false))))
@@ -110,11 +111,9 @@ export function createMemory(
   }
 }
 
-/** A clause for a warning, or nothing. */
-function whoHas({ used, kind, isOwn }: Reading, holdings: Holdings, held = 0): string {
-  if (isOwn) return `, but ${describeOwn(held)}`
-  // The bytes of the log are outside the heap.
-  const counted = kind === 'heap' ? { ...holdings, log: { count: 0, bytes: 0 } } : holdings
-  const phrase = describeLargest(counted, used)
-  return phrase === undefined ? '' : `, and ${phrase}`
-}
+/** A session without its results. */
+const SESSION_BYTES = 530
+
+/** What a node holds beside its state, from counters. */
+const bytesBesideState = ({ log }: State, { sessions, outbox }: Facts): number =>
+  bytesAfter(log, 0) + sessions.size * SESSION_BYTES + sessions.resultBytes + outbox.size

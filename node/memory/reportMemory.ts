@@ -64,10 +64,10 @@ export const reportRoom = (
     ),
   )
 
-/** Reports when a server's memory becomes high or full, and when that ends. `largest` says what takes it. */
+/** Reports when a server's memory becomes high or full, and when that ends. `held` gives the bytes of the cluster's data. */
 export function withNotices(
   notices: Pick<Notices, 'report'>,
-  largest: (reading: Reading) => string,
+  held: () => number | undefined,
   refuses: boolean,
   own?: Pick<OwnLimit, 'warning'>,
 ): MonoTypeOperatorFunction<Reading> {
@@ -75,12 +75,10 @@ export function withNotices(
   return tap((reading) => {
     // The store reports by itself that it is full.
     const [isHigh, isFull] = [reading.isHigh, reading.isFull && own === undefined]
-    if (isHigh && !wasHigh) {
-      const clause = largest(reading)
-      notices.report('memory-high', own?.warning(clause) ?? highMessage(reading, clause))
-    }
+    if (isHigh && !wasHigh)
+      notices.report('memory-high', own?.warning() ?? highMessage(reading, held()))
     if (isFull && (!wasFull || reading.isOwn !== wasOwn))
-      notices.report('memory-full', fullMessage(reading, largest(reading), refuses))
+      notices.report('memory-full', fullMessage(reading, held(), refuses))
     if (wasFull && !isFull) notices.report('memory-freed', freedMessage(reading))
     if (wasHigh && !isHigh) notices.report('memory-normal', freedMessage(reading))
     ;[wasHigh, wasFull, wasOwn] = [isHigh, isFull, reading.isOwn]

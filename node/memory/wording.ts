@@ -30,16 +30,21 @@ const useOf = ({ used, size, kind }: Reading): string =>
 const reserveOf = ({ reserve }: Reading): string =>
   reserve < 2 ** 20 ? '' : `, a snapshot needs about ${inMiB(reserve)} more`
 
+const ownerOf = ({ isOwn }: Reading, held = 0): string =>
+  isOwn
+    ? `, but the cluster's data takes only about ${Math.max(1, Math.round(held / 1e6))} MB, and the application's own objects take the rest`
+    : ''
+
 const freeOwn = ({ kind }: Reading): string =>
   `Look for a cache or a leak in the application, or ${REMEDIES[kind]}`
 
-export const highMessage = (reading: Reading, largest: string): string =>
-  `this server is short of memory: ${useOf(reading)}${reserveOf(reading)}${largest}. ` +
+export const highMessage = (reading: Reading, held: number | undefined): string =>
+  `this server is short of memory: ${useOf(reading)}${reserveOf(reading)}${ownerOf(reading, held)}. ` +
   (reading.isOwn
     ? freeOwn(reading)
     : `Delete data, or ${REMEDIES[reading.kind]}. Only commands with \`grows: true\` are refused in time, and others can end all servers`)
 
-export function fullMessage(reading: Reading, largest: string, refuses: boolean): string {
+export function fullMessage(reading: Reading, held: number | undefined, refuses: boolean): string {
   const effect = !refuses
     ? 'With `refuseWhenFull: false`, the cluster goes on, and this server may run out of memory'
     : reading.isOwn
@@ -48,7 +53,7 @@ export function fullMessage(reading: Reading, largest: string, refuses: boolean)
   const remedy = reading.isOwn
     ? freeOwn(reading)
     : `Delete data, let workers finish their jobs, or ${REMEDIES[reading.kind]}`
-  return `this server is full: ${useOf(reading)}${reserveOf(reading)}${largest}. ${effect}. ${remedy}`
+  return `this server is full: ${useOf(reading)}${reserveOf(reading)}${ownerOf(reading, held)}. ${effect}. ${remedy}`
 }
 
 export const freedMessage = (reading: Reading): string =>

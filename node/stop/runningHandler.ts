@@ -1,9 +1,8 @@
 import { noop, ReplaySubject, type Observable } from 'rxjs'
-import type { Handler } from '../../lib/boundary/selfWaits.ts'
 import { isPromise } from '../machines/durable/tasks.ts'
 
 /** One call of the handler of a consumer, or of `follow().run`. Unsubscribing ends an Observable, but a promise runs on. */
-export class RunningHandler implements Handler {
+export class RunningHandler {
   isRunning = true
   /** Whether its subscription or its term has ended, so that its commit will be repeated. */
   isAbandoned = false
@@ -38,10 +37,6 @@ export class RunningHandler implements Handler {
     void Promise.resolve(this.#returned)
       .catch(noop)
       .then(() => this.end())
-  }
-
-  giveUp(): void {
-    this.end()
   }
 
   end(): void {

@@ -20,7 +20,6 @@ import {
   type Observable,
   type SchedulerLike,
 } from 'rxjs'
-import type { Boundary } from '../../lib/boundary/boundary.ts'
 import { ConfigError, messageOf } from '../../lib/protocol/errors.ts'
 import type { Millis } from '../../lib/protocol/types.ts'
 import type { Reporting } from '../notices/notices.ts'
@@ -46,6 +45,9 @@ const VIEW_MS = 1_000
 /** The handler of a former subscription or term holds up its consumer for this long at most. */
 const ABANDONED_MS = 30_000
 
+/** Work that awaits the stop of its own node cannot end before that. */
+const TIME_UP = 'the time was up. If it awaits stop() or leave(), remove that await'
+
 /** What a task has returned. Workers and locks return an Observable. */
 export type TaskKind = 'observable' | 'promise' | 'server'
 
@@ -66,8 +68,6 @@ export interface Handlers {
   readonly mayFollow: boolean
   /** Notes that a handler of `follow().run` begins. */
   beginFollowing(): RunningHandler
-  /** Runs the code of a handler. */
-  readonly run: Boundary['runHandler']
   /** The subscription or the term of a handler has ended. */
   abandon(handler: RunningHandler): void
   /** Completes when no handler of this consumer runs. */
@@ -114,7 +114,6 @@ export class Work implements Handlers {
     >,
     private readonly notices: Reporting['notices'],
     private readonly scheduler: SchedulerLike,
-    private readonly boundary: Pick<Boundary, 'runHandler'>,
   ) {
     dispatcher.ending$.subscribe(() => this.#abort())
   }
@@ -168,8 +167,6 @@ export class Work implements Handlers {
     this.#following.add(handler)
     return handler
   }
-
-  readonly run: Handlers['run'] = (handler, call) => this.boundary.runHandler(handler, call)
 
   abandon(handler: RunningHandler): void {
     handler.abandon()
@@ -267,19 +264,13 @@ export class Work implements Handlers {
     if (this.#isAborted) controller.abort()
     const begun: BegunTask = { task, controller, kind: 'observable' }
     this.#begun.set(registration, begun)
-    const handler = {
-      title: titlesOf([task]),
-      get isRunning() {
-        return !registration.closed
-      },
-      giveUp: () => (controller.abort(), registration.unsubscribe()),
-    }
+    const title = titlesOf([task])
     const call = () => sparingIdleConnections(() => task(controller.signal), this.scheduler)
     const end$ = defer(() => endOf(call(), begun, this.scheduler)).pipe(
       finalize(() => registration.unsubscribe()),
     )
-    const error = (error: unknown): void => this.#report(handler.title, messageOf(error))
-    registration.add(this.run(handler, () => end$.subscribe({ error })))
+    const error = (error: unknown): void => this.#report(title, messageOf(error))
+    registration.add(end$.subscribe({ error }))
   }
 
   #endViews(): void {
@@ -290,15 +281,15 @@ export class Work implements Handlers {
 
   #onLateTasks(): void {
     const tasks = [...this.#begun.values()].map(({ task }) => task)
-    if (tasks.length > 0 && !this.#isAborted) this.#report(titlesOf(tasks), 'the time was up')
+    if (tasks.length > 0 && !this.#isAborted) this.#report(titlesOf(tasks), TIME_UP)
     this.#abort()
   }
 
   #onDeadline(): void {
     for (const name of this.#running.keys())
-      this.#report(`the commit of the consumer "${name}"`, 'the time was up')
+      this.#report(`the commit of the consumer "${name}"`, TIME_UP)
     const [following] = this.#following
-    if (following !== undefined) this.#report(following.title, 'the time was up')
+    if (following !== undefined) this.#report(following.title, TIME_UP)
     this.abandonCalls('the time was up')
     this.close()
   }

@@ -152,11 +152,7 @@ class LogFollower<S, C> {
     const { handle } = this
     const { handlers } = this.source
     if (!handlers.mayFollow) yield* this.#pace.until(() => handlers.mayFollow)
-    const handler = (this.handler = handlers.beginFollowing())
-    yield* settled(
-      () => handle(event),
-      NEVER,
-      (code) => handlers.run(handler, code),
-    )
+    this.handler = handlers.beginFollowing()
+    yield* settled(() => handle(event))
   }
 }

@@ -10,32 +10,23 @@ export function* lastOf<T>(source$: Observable<T>): Sequence<T> {
   return (yield source$) as T
 }
 
-/** Runs the code of a handler: its call, and the subscription to its result. */
-type RunCode = <T>(code: () => T) => T
-
 /** Calls a handler, and waits for its result, if that is a promise or an Observable, or until `until$` emits. */
-export function* settled(
-  handle: () => unknown,
-  until$: Observable<unknown> = NEVER,
-  run: RunCode = (code) => code(),
-): Sequence {
+export function* settled(handle: () => unknown, until$: Observable<unknown> = NEVER): Sequence {
   // A new step has a new context, without what the last handler has entered.
   yield EMPTY
-  const returned = run(handle)
+  const returned = handle()
   if (isObservable(returned) || isPromise(returned))
-    yield abortable(from(returned), run).pipe(takeUntil(until$))
+    yield abortable(from(returned)).pipe(takeUntil(until$))
 }
 
 /** Aborted work has no outcome, so a teardown that throws counts no more than a promise that rejects. */
-const abortable = (work$: Observable<unknown>, run: RunCode): Observable<never> =>
+const abortable = (work$: Observable<unknown>): Observable<never> =>
   new Observable((subscriber) => {
     let hasEnded = false
-    const working = run(() =>
-      work$.subscribe({
-        error: (error: unknown) => ((hasEnded = true), subscriber.error(error)),
-        complete: () => ((hasEnded = true), subscriber.complete()),
-      }),
-    )
+    const working = work$.subscribe({
+      error: (error: unknown) => ((hasEnded = true), subscriber.error(error)),
+      complete: () => ((hasEnded = true), subscriber.complete()),
+    })
     return () => {
       try {
         if (!hasEnded) working.unsubscribe()

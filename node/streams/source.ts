@@ -52,8 +52,6 @@ export interface Source<C = unknown> {
   }
   readonly handlers: Handlers
   readonly views: OpenViews
-  /** The duties that the application has taken up on this server. */
-  readonly ownDuties: Set<string>
   /** The last error of each consumer that has lacked commits here. */
   readonly shortfalls: Map<string, { readonly position: Index; readonly after: Index }>
   /** The consumers that make a watched attempt here, or wait to, in the order in which they came. */

@@ -117,7 +117,7 @@ it(
     const { refusal, next } = await fill(a, 'wide rows')
     expect(refusal.message).toContain(`${await small.call('id')} is full (its heap)`)
     expect((await b.call('add', 'jobs of add', 0, 1)).refusal).toEqual(refusal)
-    expect(small.output()).toMatch(/short of memory.*the largest is the table/)
+    expect(small.output()).toContain('short of memory')
     await a.call('remove', 'wide rows', 0, 20)
     await whenAccepted(b, 'wide rows', next)
     expect(small.isRunning).toBe(true)

@@ -1,28 +1,20 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import {
-  concat,
-  EMPTY,
   firstValueFrom,
   ignoreElements,
-  iif,
   interval,
   lastValueFrom,
   map,
   materialize,
   merge,
-  noop,
   of,
-  Subject,
-  switchMap,
   take,
   tap,
   timer,
   toArray,
   type Observable,
 } from 'rxjs'
-import { combine, defineMachine, partsOf, type NodeOf, type Notice } from 'rxraft'
-import { serveClients } from 'rxraft/client/server'
-import { serveWebSockets } from 'rxraft/client/websocket'
+import { combine, defineMachine, partsOf, type NodeOf } from 'rxraft'
 import { coordinate, coordination } from 'rxraft/coordination'
 import {
   commitsFrom,
@@ -35,7 +27,6 @@ import {
 import { replicaInMemory } from 'rxraft/replica'
 import { expectStream, network, cluster } from 'rxraft/testing'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { eventually } from '../../tools/rig/eventually.ts'
 import { TestCluster } from '../adapters/client/harness.ts'
 import { handleOf } from '../extensions/thread/inProcess.ts'
 import { marbles } from './support.ts'
@@ -92,12 +83,10 @@ it('the operators follow a part on a follower through an election and a stop', (
 
 describe.each(['a replica', 'the handle of a thread'])('on %s', (host) => {
   async function start(options: object = {}) {
-    const warnings: string[] = []
-    const log = ({ code, message }: Notice) => code === 'never-subscribed' && warnings.push(message)
-    const replica = await replicaInMemory({ machine, directory: '', log, ...options })
+    const replica = await replicaInMemory({ machine, directory: '', ...options })
     const node = (host === 'a replica' ? replica : handleOf(replica).node) as unknown as Node
     onTestFinished(() => node.stop())
-    return { node, warnings, ...partsOf(node, machine) }
+    return { node, ...partsOf(node, machine) }
   }
 
   it('the operators add and remove the name of a part', async () => {
@@ -144,40 +133,6 @@ describe.each(['a replica', 'the handle of a thread'])('on %s', (host) => {
         .lock('door')
         .hold(() => of(1)),
     )
-  })
-
-  const SERVICES: Record<string, (node: Node, name: string) => Observable<unknown>> = {
-    'node.consume': (node, name) => node.consume(name, noop),
-    'follow.run': (node) => node.follow().run(noop),
-    'queue.work': (node, name) => coordinate(node).queue(name).work(noop),
-    'queue.repeat': (node, name) =>
-      coordinate(node).queue(name).repeat(`${name}s`, '0 0 1 1 *', null),
-    'leader.run': (node, name) =>
-      coordinate(node)
-        .leader(name)
-        .run(() => of(1)),
-    'schedule.run': (node, name) => coordinate(node).schedule(name, '0 0 1 1 *').run(noop),
-    serveClients: (node) => serveClients(node, { cluster: 'x', listen: '127.0.0.1:0' }),
-    serveWebSockets: (node) =>
-      serveWebSockets(node, { cluster: 'x', listen: '127.0.0.1:0', allow: {} }),
-    whileLeader: (node) => whileLeader(node, () => of(1)),
-    proposeWhenDue: (node) => of(undefined).pipe(proposeWhenDue(node, add(1))),
-  }
-
-  it('a service gets no warning if it is subscribed to late, or never', async () => {
-    const { node, warnings } = await start()
-    const switchedOn$ = new Subject<void>()
-    for (const create of Object.values(SERVICES)) {
-      const service$ = create(node, 'x')
-      concat(switchedOn$, service$).subscribe()
-      switchedOn$.pipe(switchMap(() => service$)).subscribe()
-      iif(() => false, service$, EMPTY).subscribe()
-    }
-    // Its warning comes after any of the others.
-    await Promise.resolve(node.snapshot())
-    await eventually(() => warnings.length > 0)
-    await node.stop()
-    expect(warnings).toEqual([expect.stringContaining('node.snapshot() was awaited')])
   })
 })
 

@@ -34,7 +34,7 @@ export const EXEMPTIONS: readonly Exemption[] = [
   },
   {
     member: /^rows\.(row|page)$/,
-    habit: /^(await without subscribe|surplus argument)$/,
+    habit: /^surplus argument$/,
     fault: /^says nothing$/,
     reason: 'rowsOf takes any Observable of tables, so it knows no node that could warn',
   },

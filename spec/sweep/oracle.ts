@@ -116,11 +116,7 @@ export async function checkHealth(cell: Cell): Promise<void> {
 /** Correct use gets no warning. */
 export function checkSilence(cell: Cell): void {
   const { warnings, cluster } = cell.world
-  const notices = cluster.notices.filter((code) =>
-    /never-subscribed|state-changed|nested-wait|retention-differs|schedule-(backlog|name)|blocks-itself/.test(
-      code,
-    ),
-  )
+  const notices = cluster.notices.filter((code) => code === 'state-changed')
   const [first] = [...warnings, ...notices]
   if (first !== undefined) cell.fault('warns without a reason', first)
 }

@@ -16,7 +16,6 @@ export type HabitGroup =
   | 'handlers'
   | 'changes'
   | 'mistakes'
-  | 'schedules'
 
 interface Row extends Setup {
   /** Whether calls work, or else what has become of the host by the end of the cell. */

@@ -22,15 +22,14 @@ type WholeClient<C, R, Q, A> = InnerClient<C, R, Q, A> & AwaitableClient<C, R, Q
 const CLIENT_ROWS: RowsOf<WholeClient<never, never, never, never>> = {
   apply: { kind: 'promise', takes: 1, hasOptions: true },
   read: { kind: 'promise', takes: 1, hasOptions: true },
-  propose: { kind: 'call', takes: 1, hasOptions: true, instead: 'await client.apply() instead' },
-  query: { kind: 'call', takes: 1, hasOptions: true, instead: 'await client.read() instead' },
+  propose: { kind: 'call', takes: 1, hasOptions: true },
+  query: { kind: 'call', takes: 1, hasOptions: true },
   liveQuery: {
     kind: 'stream',
     takes: 1,
     hasOptions: true,
-    instead: 'await client.read() instead',
   },
-  connection$: { kind: 'stream', instead: false },
+  connection$: { kind: 'stream', isHot: true },
   commits: { kind: 'stream', takes: 1 },
   watch: { kind: 'stream', takes: 2 },
   announce: { kind: 'plain', takes: 1 },
@@ -45,9 +44,8 @@ const RETRY_PAUSE = 50
 export function withBoundary<C, R, Q, A>(
   client: InnerClient<C, R, Q, A>,
   scheduler: SchedulerLike,
-  strict: boolean | undefined,
 ): WholeClient<C, R, Q, A> {
-  const boundary = new Boundary({ scheduler, strict })
+  const boundary = new Boundary({ scheduler })
   const owner: Owner = {
     name: 'client',
     checkNames: (method, options) => checkClientNames(method as keyof typeof CLIENT_NAMES, options),
@@ -61,10 +59,6 @@ export function withBoundary<C, R, Q, A>(
         options?.signal,
       ),
     read: readOf(client.query.bind(client)),
-    close: () => {
-      boundary.close()
-      client.close()
-    },
   }
   return boundary.mark(boundary.guard(owner, CLIENT_ROWS, members))
 }

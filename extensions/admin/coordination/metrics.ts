@@ -85,6 +85,22 @@ function familiesOf(groups: readonly Group[], now: number): Family[] {
       samples: samples(({ schedules }) => schedules),
     },
     {
+      name: 'rxraft_jobs_schedule_overdue_seconds',
+      type: 'gauge',
+      help: 'Time since the earliest stored schedule should have fired.',
+      samples: samples(
+        ({ nextFiring }) => (nextFiring ? (now - nextFiring) / 1000 : 0),
+        {},
+        Math.max,
+      ),
+    },
+    {
+      name: 'rxraft_jobs_schedule_unplanned',
+      type: 'gauge',
+      help: 'Whether a stored schedule waits for a server to work out its first firing.',
+      samples: samples(({ nextFiring }) => Number(nextFiring === 0), {}, Math.max),
+    },
+    {
       name: 'rxraft_jobs_dropped_firings_total',
       type: 'counter',
       help: 'Firings of schedules that did not run.',

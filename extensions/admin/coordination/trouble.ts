@@ -7,11 +7,14 @@ const UNATTENDED = 10_000
 const LONG_WAIT = 900_000
 /** Milliseconds for which a lost attempt is news. */
 const RECENT = 3_600_000
+/** Milliseconds. A firing can wait for an election or a restart. */
+const OVERDUE = 60_000
 const MAX_NAMED = 3
 
 /** Sentences about the queues that need an operator. None if all is well. */
 export function troubleWith(queues: readonly QueueInfo[], now: number): string[] {
   const waitOf = ({ waitingSince = now }: QueueInfo): number => now - waitingSince
+  const delayOf = ({ nextFiring }: QueueInfo): number => (nextFiring ? now - nextFiring : 0)
   const lacksWorker = (queue: QueueInfo) => queue.isUnattended && waitOf(queue) > UNATTENDED
   const sentence = (
     isAffected: (queue: QueueInfo) => unknown,
@@ -35,6 +38,15 @@ export function troubleWith(queues: readonly QueueInfo[], now: number): string[]
       (queue) => !lacksWorker(queue) && waitOf(queue) > LONG_WAIT,
       (names, affected) =>
         `Jobs have waited up to ${formatDuration(Math.max(...affected.map(waitOf)))} in ${names}.`,
+    ),
+    ...sentence(
+      (queue) => delayOf(queue) > OVERDUE,
+      (names, affected) =>
+        `Schedules are overdue by up to ${formatDuration(Math.max(...affected.map(delayOf)))} in ${names}.`,
+    ),
+    ...sentence(
+      ({ nextFiring }) => nextFiring === 0,
+      (names) => `No server has planned the new schedules in ${names} yet.`,
     ),
     ...sentence(
       ({ lostAt = -Infinity }) => now - lostAt < RECENT,

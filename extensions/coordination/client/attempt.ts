@@ -1,6 +1,6 @@
 import type { Subscription } from 'rxjs'
 import { Timeout } from 'rxraft'
-import { ClaimLost, JobFailed, RetryLater } from '../errors.ts'
+import { JobFailed, RetryLater } from '../errors.ts'
 import type { Report, TakenJob } from '../protocol.ts'
 import { isCollection, type Work } from './calls.ts'
 import type { InContext } from './context.ts'
@@ -44,9 +44,6 @@ export interface AttemptOwner<T, R> {
   /** The handler has ended. Without a report, the job goes back to the queue. */
   onEnd(attempt: Attempt<T, R>, report?: Report): void
 }
-
-export const jobTitle = (queue: string, id: number): string =>
-  `job ${id} of the queue ${JSON.stringify(queue)}`
 
 /** Stands for a result that could not leave its thread. */
 export class UnfitResult extends Error {}
@@ -98,14 +95,6 @@ export class Attempt<T, R> implements ClaimObserver {
     this.#abort(reason)
   }
 
-  get title(): string {
-    return jobTitle(this.owner.name, this.id)
-  }
-
-  abort(): void {
-    this.#abort(new ClaimLost('the job did not end before its node stopped'))
-  }
-
   setProgress(value: unknown): void {
     const progress = encodeValue(value)
     if (this.#isOver) return
@@ -145,7 +134,7 @@ export class Attempt<T, R> implements ClaimObserver {
 
   #startRun(): void {
     let last: R | undefined
-    this.#run = new Run(this.owner.link.boundary, this)
+    this.#run = new Run()
     this.#run.start(() => this.#callHandler(), {
       next: (value) => (last = value),
       error: (error: unknown) => this.#fail(error),

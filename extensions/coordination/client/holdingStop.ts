@@ -11,16 +11,9 @@ export async function holdingStop<T>(
 ): Promise<T> {
   const stopTask = link.onStop(() => NEVER, title)
   const giveUp = (): void => stopTask.unsubscribe()
-  const handler = {
-    title,
-    get isRunning() {
-      return !stopTask.closed
-    },
-    giveUp,
-  }
   options?.signal?.addEventListener('abort', giveUp)
   try {
-    return await link.boundary.runHandler(handler, call)
+    return await call()
   } finally {
     options?.signal?.removeEventListener('abort', giveUp)
     giveUp()

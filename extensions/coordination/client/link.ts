@@ -72,8 +72,6 @@ const FULL_RETRY_DELAY = 1000
 const PENDING_DELAY = 250
 /** Commands of schedules and workers in flight. Thousands at once would delay renewals and heartbeats. */
 const WINDOW = 128
-/** A program may repeat a mistake for each of its customers. */
-const MAX_WARNED_NAMES = 10
 
 /** A topic with subscribers. */
 interface OpenTopic {
@@ -94,8 +92,6 @@ export class Link {
   readonly clock: CheckedClock
   readonly roundTrips = new RoundTrips()
   readonly #topics = new Map<string, OpenTopic>()
-  /** The names that each code has warned of. */
-  readonly #warned = new Map<string, Set<string>>()
   readonly #window = createWindow(WINDOW)
   readonly #attempts = new UpgradeAttempts()
   readonly presence: Presence
@@ -364,14 +360,6 @@ export class Link {
 
   warn(code: string, message: string): void {
     this.target.warn(code, message)
-  }
-
-  /** Warns once for each queue or schedule. */
-  warnOnce(code: string, name: string, message: string): void {
-    const names = this.#warned.get(code) ?? new Set()
-    if (names.has(name) || names.size >= MAX_WARNED_NAMES) return
-    this.#warned.set(code, names.add(name))
-    this.warn(code, message)
   }
 
   #probe(probe = PROBE): Observable<Result> {

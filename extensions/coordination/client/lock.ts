@@ -16,7 +16,6 @@ import type { LockInfo, LockKind } from '../protocol.ts'
 import { failOnAbort, untilAborted, type AbortOptions, type Work } from './calls.ts'
 import { captureContext, inSubscriberContext } from './context.ts'
 import type { Link } from './link.ts'
-import { runHolding, warnIfNested } from './nesting.ts'
 import { isAsyncGenerator, Run, type RunObserver } from './run.ts'
 import type { ClaimObserver, ClaimSession } from './session.ts'
 
@@ -28,7 +27,7 @@ export interface Held {
 }
 
 export interface HoldOptions extends AbortOptions {
-  /** Milliseconds to wait for another holder, before `LockBusy`. With 0, tries once. Default: no limit, and a warning for a `hold` inside the same lock. */
+  /** Milliseconds to wait for another holder, before `LockBusy`. With 0, tries once. Default: no limit. */
   readonly wait?: number
 }
 
@@ -159,9 +158,8 @@ class LockClaim<T> implements ClaimObserver {
     const { link } = this.context
     this.subscriber.add(() => this.#release())
     this.subscriber.add(link.stopped$.subscribe({ next: this.#onStop, error: this.#fail }))
-    if (this.wait === undefined) this.#phase.add(warnIfNested(link, this.context))
-    else if (this.wait === 0) this.#limitOneTry()
-    else if (this.wait !== Infinity) {
+    if (this.wait === 0) this.#limitOneTry()
+    else if (this.wait !== undefined && this.wait !== Infinity) {
       this.#phase.add(link.scheduler.schedule(() => this.#onBusy(this.wait!), this.wait))
     }
     this.#acquire()
@@ -203,18 +201,14 @@ class LockClaim<T> implements ClaimObserver {
     if (this.#fence === undefined) return stopTask.unsubscribe()
     this.#stopTask = stopTask
     const { signal } = (this.#controller = new AbortController())
-    const run = (this.#run = new Run<T>(link.boundary, { title, abort: this.#onStop }))
-    const isHolding = (): boolean => this.#controller?.signal === signal
+    const run = (this.#run = new Run<T>())
     const observer: RunObserver<T> = {
       next: (value) => this.subscriber.next(value),
       error: this.#fail,
       resolve: (value) => this.#finish(fence, [value]),
       complete: () => this.#finish(fence, []),
     }
-    // The subscription to an Observable of the work belongs to the holder too.
-    runHolding(this.context, isHolding, () =>
-      run.start(() => this.work({ fence, signal }), observer),
-    )
+    run.start(() => this.work({ fence, signal }), observer)
   }
 
   /** A service has no end of its own, so it ends at once. The work of a lock may use all the time. */

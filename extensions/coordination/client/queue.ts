@@ -33,9 +33,8 @@ import {
   type QueueEvent,
   type QueueInfo,
 } from '../protocol.ts'
-import { jobTitle, type Job } from './attempt.ts'
+import type { Job } from './attempt.ts'
 import { toPromise, untilAborted, type AbortOptions, type Work } from './calls.ts'
-import { usingName } from './namesakes.ts'
 import { checkNames } from './options.ts'
 import type { Producer } from './producer.ts'
 import { firings, type Firing, type ScheduleOptions } from './schedule.ts'
@@ -133,10 +132,6 @@ export interface Queue<T, R = unknown> extends StoredSchedules<T> {
 
 type Adding<T> = Pick<Queue<T>, 'add' | 'addOnce' | 'addAll' | 'repeat'>
 
-const blocksItself = (job: string): string =>
-  `${job} has added a job with its own \`once\`, which was dropped as a duplicate of itself. ` +
-  "To let a job add its next run, give each run { once, onceUntil: 'start', key: once }. If you want the drop, call addOnce"
-
 function createAdding<T>(context: QueueContext, producer: Producer): Adding<T> {
   const { link, name, tracer } = context
   const add = (jobs: NewJob[], options?: AbortOptions): Promise<number[]> => {
@@ -149,12 +144,6 @@ function createAdding<T>(context: QueueContext, producer: Producer): Adding<T> {
           )
     return options?.signal === undefined ? added : toPromise(from(added), options)
   }
-  /** For the calls that do not tell of a duplicate, whose id is negative. */
-  const idOf = (id: number): number => {
-    if (id < 0 && link.boundary.isInHandler(jobTitle(name, -id)))
-      link.warnOnce('job-blocks-itself', name, blocksItself(jobTitle(name, -id)))
-    return Math.abs(id)
-  }
   const addOnce: Adding<T>['addOnce'] = async (value, options) => {
     check.name(options?.once, 'once')
     const job = newJob(link, value, options)
@@ -164,8 +153,9 @@ function createAdding<T>(context: QueueContext, producer: Producer): Adding<T> {
   }
   return {
     async add(value, options) {
+      // The id of a duplicate is negative.
       if (options?.onDuplicate === undefined || options.once === undefined)
-        return idOf((await add([newJob(link, value, options)], options))[0]!)
+        return Math.abs((await add([newJob(link, value, options)], options))[0]!)
       const { onDuplicate, once, ...rest } = options
       check.callable(onDuplicate, 'onDuplicate')
       const { id, isNew } = await addOnce(value, { ...rest, once })
@@ -177,7 +167,7 @@ function createAdding<T>(context: QueueContext, producer: Producer): Adding<T> {
       check.array(jobs, 'jobs')
       for (const job of jobs) checkNames('a job of addAll', job)
       const added = jobs.map((job) => newJob(link, job.value, job))
-      return (await add(added, options)).map(idOf)
+      return (await add(added, options)).map(Math.abs)
     },
     repeat(schedule, expression, value, options = {}) {
       check.name(schedule, 'name')
@@ -186,10 +176,7 @@ function createAdding<T>(context: QueueContext, producer: Producer): Adding<T> {
       // Released programs rely on a job for each firing, also if their workers run only at night.
       const jobs = { queue: name, jobOf: () => job, keepsAll: options.missed === undefined }
       const fullName = `${name}:${schedule}`
-      return firings(link, fullName, timetable, jobs).pipe(
-        untilAborted(options.signal),
-        takeUntil(usingName(link, fullName, timetable, job.value)),
-      )
+      return firings(link, fullName, timetable, jobs).pipe(untilAborted(options.signal))
     },
   }
 }

@@ -15,10 +15,10 @@ const service = (takes: number): BoundaryRow => ({
   hasOptions: true,
 })
 
-const VIEW: BoundaryRow = { kind: 'stream', instead: 'await firstValueFrom() of it' }
+const VIEW: BoundaryRow = { kind: 'stream' }
 
 const LOCK: BoundaryRows<Lock> = {
-  hold: { kind: 'call', takes: 1, hasOptions: true, instead: 'await lock.promises.hold() instead' },
+  hold: { kind: 'call', takes: 1, hasOptions: true },
   promises: { kind: 'plain', members: { hold: promise(1) } satisfies BoundaryRows<LockPromises> },
   holder$: VIEW,
 }
@@ -32,7 +32,7 @@ const QUEUE: BoundaryRows<Queue<unknown>> = {
   repeat: service(3),
   work: service(1),
   result: promise(1),
-  watch: { kind: 'stream', takes: 1, instead: 'await queue.result() instead' },
+  watch: { kind: 'stream', takes: 1 },
   events$: { kind: 'stream', copies: 'value' },
   get: promise(1),
   jobs: promise(1),
@@ -53,7 +53,7 @@ const QUEUE: BoundaryRows<Queue<unknown>> = {
 }
 
 const SHARED: BoundaryRows<Shared<unknown>> = {
-  value$: { kind: 'stream', instead: 'await shared.get() instead' },
+  value$: { kind: 'stream' },
   get: promise(0),
   set: promise(1),
   delete: promise(0),

@@ -1,5 +1,4 @@
-import { from, observable, type Observer, type Subscription } from 'rxjs'
-import type { Boundary } from 'rxraft/internal'
+import { from, noop, observable, type Observer, type Subscription } from 'rxjs'
 import { isObservableInput, type Work } from './calls.ts'
 
 export interface RunObserver<T> extends Observer<T> {
@@ -10,14 +9,6 @@ export interface RunObserver<T> extends Observer<T> {
 /** `ending` settles when the user's code has ended. Without it, that is the case already. */
 type OnStopped = (ending?: PromiseLike<unknown>) => void
 
-/** The job or the claim that a run belongs to. */
-interface RunOwner {
-  /** Names it in a warning. */
-  readonly title: string
-  /** Stops the run, because the node does. */
-  abort(): void
-}
-
 /** One call of a user's function. Unsubscribing stops an Observable, but not a promise or an async generator. */
 export class Run<T> {
   #observer: RunObserver<T> | undefined
@@ -26,27 +17,12 @@ export class Run<T> {
   #subscription: Subscription | undefined
   #isStarting = false
   #onStopped: OnStopped | undefined
-  /** Set while stopped work has not ended. */
-  #endWaiting: (() => void) | undefined
-
-  constructor(
-    private readonly boundary: Pick<Boundary, 'runHandler'>,
-    private readonly owner: RunOwner,
-  ) {}
-
-  get title(): string {
-    return this.owner.title
-  }
-
-  get isRunning(): boolean {
-    return this.#observer !== undefined || this.#endWaiting !== undefined
-  }
 
   start(call: () => Work<T>, observer: RunObserver<T>): void {
     this.#observer = observer
     this.#isStarting = true
     try {
-      this.boundary.runHandler(this, () => this.#follow((this.#work = call())))
+      this.#follow((this.#work = call()))
     } catch (error) {
       this.#end()?.error(error)
     }
@@ -65,23 +41,7 @@ export class Run<T> {
     }
     const work = this.#work
     const ending = isAsyncGenerator(work) ? work.return(undefined) : this.#promise
-    onStopped(ending && this.#waitFor(ending))
-  }
-
-  /** The work awaits the stop of the node, so it cannot end before that. */
-  giveUp(): void {
-    if (this.#observer !== undefined) this.owner.abort()
-    this.#endWaiting?.()
-  }
-
-  #waitFor(ending: Promise<unknown>): Promise<void> {
-    return new Promise((resolve) => {
-      const end = (this.#endWaiting = () => {
-        this.#endWaiting = undefined
-        resolve()
-      })
-      ending.then(end, end)
-    })
+    onStopped(ending?.then(noop, noop))
   }
 
   #follow(work: Work<T>): void {

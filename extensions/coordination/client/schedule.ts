@@ -2,7 +2,6 @@ import {
   concat,
   defer,
   EMPTY,
-  exhaustMap,
   endWith,
   filter,
   finalize,
@@ -14,7 +13,6 @@ import {
   of,
   raceWith,
   repeat,
-  Subject,
   takeUntil,
   takeWhile,
   tap,
@@ -34,11 +32,9 @@ import {
 } from '../protocol.ts'
 import { FIRINGS_KEEP } from '../retention.ts'
 import type { Job } from './attempt.ts'
-import { BacklogWatch } from './backlogWatch.ts'
 import { untilAborted, type AbortOptions, type Work } from './calls.ts'
 import { Lateness } from './lateness.ts'
 import type { Link } from './link.ts'
-import { usingName } from './namesakes.ts'
 import { Timetable, type TimetableOptions } from './timetable.ts'
 import { work } from './work.ts'
 import type { AttemptResult, QueueContext, WorkOptions } from './workTypes.ts'
@@ -61,7 +57,7 @@ export interface Firing {
 /** Options of `schedule(…).run`. */
 export type RunOptions = Pick<JobOptions, 'attempts' | 'backoff' | 'jitter' | 'maxLosses'> &
   Omit<WorkOptions, 'concurrency' | 'limit' | 'onceFor'> & {
-    /** What a firing does while an earlier one is unfinished: wait in line, nothing, or run beside it. Default: `wait`, with a warning if firings pile up. */
+    /** What a firing does while an earlier one is unfinished: wait in line, nothing, or run beside it. Default: `wait`. */
     readonly overlap?: 'wait' | 'skip' | 'allow'
   }
 
@@ -105,39 +101,23 @@ export function createSchedule(
     check.callable(handle, 'work')
     // Throws for a bad option.
     jobOf(new Date(0))
-    const backlog =
-      runOptions.overlap === undefined ? new BacklogWatch(link, name, queue) : undefined
-    const draining$ = new Subject<void>()
-    const due$ = new Subject<number>()
     const added$ = firings(link, name, timetable, {
       queue,
       jobOf,
       unlessBusy: overlap === 'skip',
-      onDue: (due) => due$.next(due),
     }).pipe(ignoreElements())
-    const runJob = (job: Job<Date>) => {
-      backlog?.onStart()
-      return handle({ ...job, due: job.value })
-    }
+    const runJob = (job: Job<Date>) => handle({ ...job, due: job.value })
     const runs$ = work({ ...context, name: queue }, runJob, {
       keep: FIRINGS_KEEP,
       concurrency,
       ...workOptions,
-      // A worker that drains may have a successor already.
-      until$: defer(() => workOptions.until$ ?? NEVER).pipe(tap(() => draining$.next())),
     }).pipe(
-      tap({ next: () => backlog?.onEnd(), finalize: () => backlog?.onEnd() }),
-      takeUntil(due$.pipe(exhaustMap((due) => backlog?.afterFiring(due) ?? EMPTY))),
-      takeUntil(usingName(link, name, timetable, handle).pipe(takeUntil(draining$))),
       // Never emits: this adds the jobs for as long as the worker runs.
       takeUntil(added$),
     )
     return runs$.pipe(untilAborted(options.signal))
   }
-  const firings$ = firings(link, name, timetable).pipe(
-    untilAborted(options.signal),
-    takeUntil(usingName(link, name, timetable)),
-  )
+  const firings$ = firings(link, name, timetable).pipe(untilAborted(options.signal))
   return Object.assign(firings$, { run })
 }
 
@@ -148,8 +128,6 @@ interface FiringJobs {
   /** Whether a job that was added runs however late. */
   readonly keepsAll?: boolean
   readonly jobOf: (due: Date) => NewJob
-  /** Called once the cluster has a firing, whichever subscriber has got it. */
-  readonly onDue?: (due: number) => void
 }
 
 /** Every subscriber proposes each firing when it is due, so the death of one delays nothing. */
@@ -184,7 +162,6 @@ export function firings(
         ...skippedBetween(timetable, after, due),
       }).pipe(
         tap(advance),
-        tap(() => jobs?.onDue?.(due)),
         mergeMap(({ fence }) => (fence === undefined ? EMPTY : of({ due: new Date(due), fence }))),
       )
     let reportedAfter: number | undefined

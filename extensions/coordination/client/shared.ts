@@ -5,7 +5,6 @@ import * as check from '../checks.ts'
 import type { Versioned } from '../protocol.ts'
 import { toPromise, type AbortOptions } from './calls.ts'
 import { holdingStop } from './holdingStop.ts'
-import { runHolding, warnIfNested } from './nesting.ts'
 import { decodeValue, encodeValue } from './values.ts'
 import type { QueueContext } from './workTypes.ts'
 
@@ -38,7 +37,6 @@ export function createShared<T>(
 ): Shared<T> {
   const encodedInitial = encodeValue(initial)
   const decode = ({ value = encodedInitial }: Versioned): T => decodeValue(value)
-  const resource = { kind: 'shared', name } as const
   const present$ = link.query({ type: 'shared', name })
   const read$ = present$.pipe(
     link.retryTransient(),
@@ -86,14 +84,8 @@ export function createShared<T>(
         options,
       ),
     update(change, options) {
-      const nested = warnIfNested(link, resource)
       const login = link.login()
-      const start = (): Promise<T> => {
-        nested.unsubscribe()
-        let isRunning = true
-        const run = () => compareAndSet(change, options, login).finally(() => (isRunning = false))
-        return runHolding(resource, () => isRunning, run)
-      }
+      const start = (): Promise<T> => compareAndSet(change, options, login)
       const update = updates.get(name)?.then(start, start) ?? start()
       updates.set(name, update)
       const forget = (): void => void (updates.get(name) === update && updates.delete(name))

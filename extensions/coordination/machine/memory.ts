@@ -1,5 +1,5 @@
 import type { Machine, Service } from 'rxraft'
-import { MEMORY_USES, type Growth } from 'rxraft/internal'
+import { BYTES_OF, type Growth } from 'rxraft/internal'
 import sortedBtree from 'sorted-btree'
 import type {
   Command,
@@ -12,7 +12,7 @@ import type {
 import { applyCommand } from './apply.ts'
 import { sizeOfSchedule } from './heap.ts'
 import { sizeOf } from './jobs.ts'
-import { memoryUses } from './memoryUses.ts'
+import { memorySize } from './memorySize.ts'
 import { answerQuery } from './query.ts'
 import { linked } from './restoredRows.ts'
 import { addedBy } from './space.ts'
@@ -155,11 +155,11 @@ export class CoordinationState {
   }
 }
 
-const usesOf = ({ tables }: CoordinationState) =>
-  memoryUses(tables, (name) => (tables[name] as MemoryTable).size)
+const sizeOfState = ({ tables }: CoordinationState) =>
+  memorySize(tables, (name) => (tables[name] as MemoryTable).size)
 
 // Outside the class, whose type is public.
-Object.defineProperty(CoordinationState.prototype, MEMORY_USES, { value: usesOf })
+Object.defineProperty(CoordinationState.prototype, BYTES_OF, { value: sizeOfState })
 
 type Piece = readonly [table: TableName, rows: readonly (readonly [Key, unknown])[]]
 
@@ -187,7 +187,7 @@ function* piecesOf({ tables }: CoordinationState): Generator<Piece> {
 /** Tells the gate of a node which commands a full cluster refuses. */
 const growth: Growth<CoordinationState, Command> = {
   addedBy: ({ tables }, command) => addedBy(tables, command),
-  heldIn: (state) => usesOf(state).reduce((sum, { bytes }) => sum + bytes, 0),
+  heldIn: sizeOfState,
 }
 
 const machine = {

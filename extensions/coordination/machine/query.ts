@@ -21,7 +21,7 @@ import {
   waitingByPriority,
 } from './jobs.ts'
 import { idByOnce } from './once.ts'
-import { dueSchedules, findSchedule, listSchedules } from './scheduleQueries.ts'
+import { dueSchedules, findSchedule, listSchedules, nextFirings } from './scheduleQueries.ts'
 import { sharedOf } from './shared.ts'
 import { grows, spaceUses, surplus } from './space.ts'
 import type { JobRow, Key, LockRow, QueueRow, Table, Tables } from './tables.ts'
@@ -124,8 +124,14 @@ function overview(tables: Tables, query: Query<'overview'>): Overview | Step {
     readLocks('lock', after[3]),
   ] as const
   const [queues, schedules, leaders, locks] = lists
+  const firings = queues.some(({ schedules }) => schedules)
+    ? nextFirings(tables, ROWS_PER_STEP)
+    : undefined
   const found = {
-    queues: sorted(queues).map((queue) => describeQueue(tables, queue)),
+    queues: sorted(queues).map((queue): QueueInfo => {
+      const nextFiring = firings?.get(queue.name)
+      return { ...describeQueue(tables, queue), ...(nextFiring !== undefined && { nextFiring }) }
+    }),
     schedules: sorted(schedules).map(({ name, expression, timeZone, last, next, dropped }) => ({
       ...{ name, expression, timeZone, last, next },
       ...(dropped && { dropped: { ...dropped } }),

@@ -87,3 +87,15 @@ export function dueSchedules(
   const ahead = schedulesByAfter.scan([], MAX_DUE, [now + MAX_SKEW]).map(read)
   return { ahead, due, wakeAt: firstFrom([now + 1]), rules: counters.rules ?? 0 }
 }
+
+/** The earliest `next` of each queue, among so many schedules that fire first. */
+export function nextFirings(tables: Tables, limit: number): Map<string, number> {
+  const firings = new Map<string, number>()
+  for (const key of tables.schedulesByNext.scan([], limit)) {
+    if (firings.has(key[0])) continue
+    const { next } = tables.storedSchedules.get(key)!
+    if (next === NO_NEXT) break
+    firings.set(key[0], next)
+  }
+  return firings
+}

@@ -173,13 +173,8 @@ function unwrap<T>(what: string, request: Addressed<T>): T {
   return request[1]
 }
 
-/** `sqlite()` passes the mark on, so that the node can look for overdue schedules. */
-const queryAlone: (db: ReadonlyDatabase, query: Addressed<Query>) => QueryResult =
-  /* @__PURE__ */ Object.assign(
-    (db: ReadonlyDatabase, query: Addressed<Query>) =>
-      answer(unwrap('query', query), () => tablesOf(db)),
-    { hasCoordination: true },
-  )
+const queryAlone = (db: ReadonlyDatabase, query: Addressed<Query>): QueryResult =>
+  answer(unwrap('query', query), () => tablesOf(db))
 
 /**
  * The state machine behind `coordinate` as options of `sqlite()`, for queues that outgrow memory.

@@ -39,7 +39,6 @@ import { DeathWatch } from './deaths.ts'
 import { serverInThread } from './inThread.ts'
 import { risks, type Risk } from './majority.ts'
 import { ignoreError, readLocal, type CoordinationNode } from './node.ts'
-import { RetentionWatch } from './retentions.ts'
 import { ScheduleDriver } from './scheduleDriver.ts'
 import { SCHEDULING, usesSchedules } from './scheduleUse.ts'
 import { removeSurplus } from './surplus.ts'
@@ -97,8 +96,6 @@ class Server {
     ignoreError(this.#troubles$.pipe(describeTroubles(node.scheduler, end$))).subscribe(
       ([code, message]) => node.tools?.report(code, message),
     )
-    const retentions = new RetentionWatch((text) => node.tools?.report('retention-differs', text))
-    restored$.subscribe(() => retentions.onGap())
     // Each step is in `trace$`, so the filter comes first.
     const notices$ = ignoreError(
       node.trace$?.pipe(filter((trace) => trace.type === 'notice')),
@@ -114,8 +111,6 @@ class Server {
         if (!isForPart(command) || !isResult(result)) continue
         this.#noteRules(command[1] as Command, result, commit.isReplay === true)
         this.#onCommit(command[1] as Command, result)
-        // The rules of version 0.2 neither check a retention nor store it.
-        if (result.rules) retentions.onCommand(command[1] as Command, commit.isReplay === true)
         if (commit.isReplay !== true) result.troubles?.forEach((it) => this.#troubles$.next(it))
       }
     })

@@ -1,7 +1,6 @@
 import { defer, EMPTY, map, merge, noop, Observable, ReplaySubject, share, Subject } from 'rxjs'
 import { NodeBoundary } from '../../../lib/boundary/nodeBoundary.ts'
 import { copierOf } from '../../../lib/boundary/copies.ts'
-import { SelfWaits } from '../../../lib/boundary/selfWaits.ts'
 import type { Codec } from '../../../lib/codec.ts'
 import { forNewCommands } from '../../../lib/codec/heap.ts'
 import { Stopped } from '../../../lib/protocol/errors.ts'
@@ -41,7 +40,6 @@ export class Life {
     this.withdrawals = new Withdrawals(caller)
     this.boundary = new NodeBoundary({
       scheduler,
-      strict: facts.strict,
       timeouts: facts.timeouts,
       failure: () => caller.errors.failure,
       isStopping: () => this.hasEnded || this.isStopping(),
@@ -51,9 +49,7 @@ export class Life {
       refusing$: merge(refusing$, this.ending$),
       refusalsIn: (term, known) => this.stream('refusalsIn', term, known),
       upToDate$: this.withdrawals.known$,
-      report: this.report,
       copierOf: (row) => copierOf(row, recode),
-      selfWaits: new SelfWaits(scheduler, (message) => this.report('stop-cut-short', message)),
     })
     const next = (failure?: { cause: Thrown }): void => {
       this.#end(failure && { cause: caller.errors.unpack(failure.cause) })
@@ -126,7 +122,6 @@ export class Life {
 
   #end(failure: ErrorOptions | undefined): void {
     this.caller.errors.failure = failure
-    this.boundary.close()
     this.hasEnded = true
     this.#proposing$.complete()
     this.#ending$.next()

@@ -1,4 +1,4 @@
-import { NEVER, Observable, type Subscriber } from 'rxjs'
+import { Observable, type Subscriber } from 'rxjs'
 import { monotonicScheduler as scheduler } from '../../../lib/support/monotonic.ts'
 import { RunningHandler } from '../../../node/stop/runningHandler.ts'
 import { settled, type Output, type Sequence } from '../../../node/streams/sequence.ts'
@@ -23,8 +23,6 @@ export type GivenTurn<T> = Extract<Turn<T>, { readonly 0: 'handle' }>
 interface Owner<T> {
   readonly subscriber: Subscriber<T>
   readonly settle: (settlement: Settlement) => void
-  /** A handler has awaited the stop, which must not wait for it in return. */
-  readonly giveUp: () => void
 }
 
 /** Calls the handler for the value of one turn, and then for the others of its batch. */
@@ -77,11 +75,9 @@ export class RunningTurn<T> {
     const handler = new RunningHandler(title, () => {
       if (this.#handler === handler) owner.settle(this.#settlement)
     })
-    handler.giveUp = () => (owner.giveUp(), handler.end())
     this.#handler = handler
     try {
-      const call = () => handler.call(() => handle(value))
-      yield* settled(call, NEVER, (code) => life.boundary.runHandler(handler, code))
+      yield* settled(() => handler.call(() => handle(value)))
       return 'done'
     } catch (error) {
       if (!isFatal) return { error: life.caller.errors.pack(error) }

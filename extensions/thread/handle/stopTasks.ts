@@ -51,13 +51,6 @@ export class StopTasks {
     const abort = (): void => controller.abort()
     registration.add(life.ending$.subscribe(abort))
     const title = titlesOf([task])
-    const handler = {
-      title,
-      get isRunning() {
-        return !registration.closed
-      },
-      giveUp: () => (abort(), registration.unsubscribe()),
-    }
     const begun = { kind: 'observable' as TaskKind }
     const call = () => sparingIdleConnections(() => task(controller.signal), scheduler)
     const end$ = defer(() => endOf(call(), begun, scheduler)).pipe(
@@ -68,7 +61,7 @@ export class StopTasks {
         'stop-cut-short',
         `the node stops, but could not finish ${title}: ${messageOf(cause)}`,
       )
-    registration.add(life.boundary.runHandler(handler, () => end$.subscribe({ error })))
+    registration.add(end$.subscribe({ error }))
     if (registration.closed) return
     registration.add(life.stream('task', title, begun.kind).subscribe({ next: abort, error: noop }))
   }

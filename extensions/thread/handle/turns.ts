@@ -1,16 +1,4 @@
-import {
-  concat,
-  concatMap,
-  defer,
-  EMPTY,
-  finalize,
-  ignoreElements,
-  Observable,
-  Subject,
-  takeUntil,
-  type Subscriber,
-  type Subscription,
-} from 'rxjs'
+import { concatMap, defer, finalize, Observable, type Subscriber, type Subscription } from 'rxjs'
 import { captureContext } from '../../../lib/support/asyncContext.ts'
 import { monotonicScheduler as scheduler } from '../../../lib/support/monotonic.ts'
 import { sequence, settled } from '../../../node/streams/sequence.ts'
@@ -26,12 +14,9 @@ export const handled = <T>(
   handling: Handling<T>,
 ): Observable<T> =>
   defer(() => {
-    const { caller, ending$ } = life
+    const { caller } = life
     const inContext = captureContext()
-    const givenUp$ = new Subject<void>()
-    let isGivenUp = false
     let lastSeen = 0
-    const end$ = ending$.pipe(ignoreElements())
     const running = new Map<number, readonly [RunningTurn<T>, Subscription]>()
     let busySince: number | undefined
 
@@ -49,7 +34,6 @@ export const handled = <T>(
       const work = new RunningTurn(life, handling, given, {
         subscriber,
         settle: (settlement) => settle(turn, settlement, isBacklog),
-        giveUp: () => ((isGivenUp = true), givenUp$.next()),
       })
       // The handler may end the subscription before it returns.
       const work$ = new Observable((own) => {
@@ -61,7 +45,7 @@ export const handled = <T>(
       work$.subscribe()
     }
 
-    const value$ = new Observable<T>((subscriber) =>
+    return new Observable<T>((subscriber) =>
       turn$.pipe(finalize(() => caller.tell('turns.dropAfter', lastSeen))).subscribe({
         next: (event) => {
           if (event[0] === 'value') return subscriber.next(event[1])
@@ -73,10 +57,6 @@ export const handled = <T>(
         error: (error: unknown) => subscriber.error(error),
         complete: () => subscriber.complete(),
       }),
-    )
-    return concat(
-      value$.pipe(takeUntil(givenUp$)),
-      defer(() => (isGivenUp ? end$ : EMPTY)),
     )
   })
 

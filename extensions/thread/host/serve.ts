@@ -63,7 +63,6 @@ export function serve(replica: AnyReplica, callee: Callee, host: Host): void {
   const recode = recoder(callee.errors, options.codec && codec, true)
   const facts: Facts = {
     id: node.id,
-    strict: boundary.isStrict,
     sameHost: options.sameHost === true,
     heartbeat,
     timeouts: boundary.timing.timeouts!,

@@ -18,7 +18,6 @@ export interface Setup {
 /** What never changes about a node. */
 export interface Facts {
   readonly id: string
-  readonly strict: boolean | undefined
   readonly sameHost: boolean
   readonly heartbeat: Millis
   readonly timeouts: Readonly<Record<'propose' | 'query', Millis>>

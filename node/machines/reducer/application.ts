@@ -20,7 +20,6 @@ import { addFingerprint, compact, noFacts, record, type Facts } from '../common/
 import { advanceClock } from '../common/logClock.ts'
 import { FactsReader, piecesOf } from '../common/travel.ts'
 import { undecodable } from '../commandsIn.ts'
-import type { HeapWarning } from '../restoring/heapWarning.ts'
 import { DecodedCommands } from '../decodedCommands.ts'
 import { appliedWithoutCommand } from '../common/consumerPositions.ts'
 import { copyState } from '../../../lib/support/copyState.ts'
@@ -78,7 +77,6 @@ export interface Application<Q, A> extends Required<Snapshots> {
 interface ApplicationOptions {
   readonly onStateAlone?: (index: Index) => void
   readonly versionCheck?: VersionCheck
-  readonly heapWarning?: Pick<HeapWarning, 'onEntry'> | undefined
   readonly spare?: (() => Spare) | undefined
   readonly report?: (code: string, message: string) => void
 }
@@ -278,7 +276,6 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   }
 
   readonly #applyOne: Apply<C, R> = (bytes, start, end, index, term) => {
-    this.options.heapWarning?.onEntry?.(index)
     let command: C
     try {
       command = this.commands.decode(bytes, start, end)

@@ -1,4 +1,6 @@
 import { Observable } from 'rxjs'
+import { NoSpace } from '../../../lib/protocol/errors.ts'
+import type { HeldStates } from '../../memory/heldStates.ts'
 import type { Spare } from '../../../lib/codec/longPieces.ts'
 import { saveFacts } from '../common/travel.ts'
 import type { FrozenState } from '../frozenState.ts'
@@ -8,11 +10,15 @@ import { findUnrestorable } from './unrestorable.ts'
 
 type Source = Pick<Application<never, unknown>, 'view' | 'facts' | 'pieces' | 'form' | 'current'>
 
-/** Emits the present state for a backup. If a restore drops that, its pieces go too, and the Observable errors. */
+const NO_ROOM =
+  'the backup was ended, because this server has no memory to keep its state while commands change it: read the backup faster, take it while fewer rows change, or give the server more memory'
+
+/** Emits the present state for a backup. If a restore drops that, or the memory cannot hold it beside the later states, its pieces go too, and the Observable errors. */
 export const freezeState = (
   application: Source,
   dropped$: Observable<Error>,
   spare?: () => Spare,
+  held?: Pick<HeldStates, 'hold'>,
 ): Observable<FrozenState> =>
   new Observable((subscriber) => {
     const { facts, current } = application
@@ -20,7 +26,9 @@ export const freezeState = (
     if (obstacle !== undefined) throw obstacle
     const form = application.form()
     let pieces: SnapshotPieces | Error = application.pieces()
-    subscriber.add(dropped$.subscribe((error) => subscriber.error((pieces = error))))
+    const drop = (error: Error): void => subscriber.error((pieces = error))
+    subscriber.add(dropped$.subscribe(drop))
+    subscriber.add(held?.hold(() => drop(new NoSpace(NO_ROOM))))
     subscriber.next({
       machine: 'reducer',
       index: application.view.index,

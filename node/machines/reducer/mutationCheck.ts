@@ -39,6 +39,8 @@ export function checkMutations<Q, A>(
           'copy a result, a command or a state before you change it'
         notices.report('state-changed', message)
       }
+      // They would keep alive the rows that the batch replaces.
+      watches = []
       const applied = application.apply(batch)
       watches = isDue(++batches) ? [watch(application.view.state, applied, strict)] : []
       return applied

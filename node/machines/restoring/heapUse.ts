@@ -1,4 +1,3 @@
-import { Observable } from 'rxjs'
 import type { Spare } from '../../../lib/codec/longPieces.ts'
 import { fullLevel, gaugeOfProcess } from '../../memory/gauge.ts'
 
@@ -13,8 +12,6 @@ export interface HeapUse {
   /** The share of its container that the process would take with so many bytes more. */
   containerShare(more: number): number
   readonly spare: () => Spare
-  /** Emits soon after each full collection of garbage. It starts none, because V8 gives up after too many. */
-  readonly collected$: Observable<void>
 }
 
 /** The container is for so many `processes` like this one. */
@@ -38,18 +35,5 @@ export function heapUseOfProcess(processes?: () => number): HeapUse | undefined 
         heapLimit: limits.heap,
       }
     },
-    collected$,
   }
 }
-
-/** Only a full collection finalizes an object. */
-const collected$ = new Observable<void>((subscriber) => {
-  const registry = new FinalizationRegistry<void>(() => {
-    if (subscriber.closed) return
-    registry.register({})
-    subscriber.next()
-  })
-  registry.register({})
-  // A registry that nothing refers to would be collected itself.
-  return () => void registry.unregister(subscriber)
-})

@@ -6,12 +6,10 @@ import type { Source } from '../source.ts'
 import { presentViews } from './progress.ts'
 import { QueryReader, type Comparer, type Queries } from './queryReader.ts'
 import { ViewQueue } from './queue.ts'
-import type { SlowViews } from './slowViews.ts'
 
 /** Creates `node.liveQuery`. Subscribers of equal queries share one reader. */
 export function createLiveQuery<Q, A>(
   source: Source,
-  slowViews: SlowViews,
 ): MachineStreams<unknown, never, Q, A>['liveQuery'] {
   let queue: ViewQueue | undefined
   // Clients have readers of their own, because a lack of memory ends only those.
@@ -20,7 +18,7 @@ export function createLiveQuery<Q, A>(
     new Observable<A>((subscriber) => {
       const isCounted = (isEqual as unknown) === FOR_CLIENT
       const queries: Queries = (groups[Number(isCounted)] ??= {
-        queue: (queue ??= new ViewQueue(source, slowViews, presentViews)),
+        queue: (queue ??= new ViewQueue(source, presentViews)),
         readers: new Map(),
         runs: 0,
         isCounted,

@@ -190,7 +190,7 @@ export class QueryReader extends Reader {
     if (this.queries.isCounted && !this.#fits()) return this.fail(noMemory())
     // First, because the subscriber may end the node, and the others must catch up then.
     if (this.#recipients.size > 1) queue.deliver(deliver)
-    queue.slowViews.onResult(deliver())
+    deliver()
     this.#restAfter(start)
   }
 

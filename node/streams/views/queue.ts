@@ -21,7 +21,6 @@ import { progressOf, type NextView } from './progress.ts'
 import { auditFor, type PurityAudit } from './purityAudit.ts'
 import type { Reader } from './reader.ts'
 import { Sleepers } from './sleepers.ts'
-import type { SlowViews } from './slowViews.ts'
 
 /** A database gets so many queries at a time, so that commands do not wait behind thousands. */
 const MAX_RUNNING = 64
@@ -71,7 +70,6 @@ export class ViewQueue {
 
   constructor(
     readonly source: Source,
-    readonly slowViews: SlowViews,
     private readonly viewsOf: (source: Source) => NextView,
     /** A slice has at least so many runs, however long they take. */
     private readonly minRuns = 1,
@@ -261,7 +259,6 @@ export class ViewQueue {
     for (let runs = 1; this.#step(due) && this.#due.size + this.#deliveries.size > 0; runs++) {
       if (runs < this.minRuns || this.#catchUps > 0 || scheduler.now() < this.#sliceEnd) continue
       this.#pause = this.#later(0, () => this.#resume())
-      this.slowViews.onFullSlice(this.#readers.size, start)
       break
     }
     this.#isWorking = wasWorking

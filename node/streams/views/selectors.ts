@@ -9,7 +9,6 @@ import { reportedViews } from './progress.ts'
 import { ViewQueue } from './queue.ts'
 import { Reader } from './reader.ts'
 import { scopeOf, type Selector } from './scopes.ts'
-import type { SlowViews } from './slowViews.ts'
 
 /** So many selectors emit within the step of their command, also in a process that stalls. */
 const PROMPT_SELECTORS = 100
@@ -17,16 +16,13 @@ const PROMPT_SELECTORS = 100
 const NONE = Symbol('none')
 
 /** Creates `node.select`. Selectors have a queue of their own, so that they never wait behind queries. */
-export function createSelect<S>(
-  source: Source,
-  slowViews: SlowViews,
-): MachineStreams<S, never, never, never>['select'] {
+export function createSelect<S>(source: Source): MachineStreams<S, never, never, never>['select'] {
   const { dispatcher, driver } = source
   let queue: ViewQueue | undefined
   return <T>(selector: (state: S) => T, isEqual?: (a: T, b: T) => boolean) =>
     new Observable<T>((subscriber) => {
       if (queue === undefined) {
-        queue = new ViewQueue(source, slowViews, reportedViews, PROMPT_SELECTORS)
+        queue = new ViewQueue(source, reportedViews, PROMPT_SELECTORS)
         dispatcher.heldResults.waitFor(queue)
       }
       if (!queue.admit(subscriber)) return
@@ -78,7 +74,6 @@ class SelectorReader<T> extends Reader {
     this.#dropped = undefined
     const isNew = this.#emitted === NONE || !isEqual(this.#emitted, result)
     this.#input = queue.sleep(this, index, { result }, selector) ? NONE : input
-    queue.slowViews.onResult(isNew)
     if (isNew) this.subscriber.next((this.#emitted = result))
   }
 

@@ -13,22 +13,22 @@ describe('a job that awaits the stop of its node', () => {
   }
 
   it.each(Object.keys(WAYS))(
-    'by %s goes back to the queue, while the others finish',
+    'by %s goes back to the queue at the timeout, while the others finish',
     async (way) => {
       const { a, b, servers, sleep, flow, settle } = createWorld({ isSlow: true })
       await settle(a.queue('q').addAll([{ value: 'slow' }, { value: 'stop' }]))
       let hasStopped = false
-      const stop = () => servers.node('b').stop({ timeout: 60_000 })
+      const stop = () => servers.node('b').stop({ timeout: 8000 })
       const handle = ({ value }: Job<unknown>) =>
         value === 'slow' ? sleep(3000) : WAYS[way]!(stop)
       const worker = record(b.queue('q').work(handle, { concurrency: 2 }))
       await flow(500)
       void stop().then(() => (hasStopped = true))
       const next = record(a.queue('q').work(({ attempt }) => attempt))
-      await flow(4000)
+      await flow(9000)
       expect(worker.values).toMatchObject([
-        { value: 'stop', state: 'lost' },
         { value: 'slow', state: 'done' },
+        { value: 'stop', state: 'lost' },
       ])
       expect([hasStopped, next.values]).toMatchObject([true, [{ value: 'stop', state: 'done' }]])
     },
@@ -39,7 +39,7 @@ describe('a job that awaits the stop of its node', () => {
     await settle(a.queue('q').add('x'))
     let hasStopped = false
     const stop = async () => {
-      await servers.node('b').stop({ timeout: 60_000 })
+      await servers.node('b').stop({ timeout: 1500 })
       hasStopped = true
     }
     record(b.queue('q').work(() => b.lock('l').promises.hold(stop).catch(noop)))

@@ -1,7 +1,8 @@
-import { filter, NEVER, Subject, take, throwError } from 'rxjs'
-import type { JobInfo, QueueInfo } from 'rxraft/coordination'
+import { filter, firstValueFrom, NEVER, of, Subject, take, throwError } from 'rxjs'
+import type { JobInfo, Overview, QueueInfo } from 'rxraft/coordination'
 import { expect, it } from 'vitest'
 import { JOB_COLUMNS } from '../../../extensions/admin/coordination/columns.ts'
+import { jobMetrics } from '../../../extensions/admin/coordination/metrics.ts'
 import { troubleWith } from '../../../extensions/admin/coordination/trouble.ts'
 import { createWorld, record } from './world.ts'
 
@@ -89,6 +90,46 @@ it('a queue lacks no worker while its only slot passes from one worker to the ne
   for (const worker of workers) worker.stop()
   pass(11_000)
   expect(await trouble()).toEqual(['No worker takes 1 job in "calls".'])
+})
+
+it('a stored schedule shows as overdue while no server fires schedules', async () => {
+  const { a, on, pass, settle, servers, now } = watched()
+  await settle(a.queue('reports').setSchedule('daily', { every: 10_000 }, 1))
+  await settle(a.queue('ended').setSchedule('once', { every: 10_000 }, 1, { endAt: now() + 1 }))
+  for (const id of servers.ids) servers.restart(id)
+  pass(130_000)
+  const overdue = async () => {
+    const overview = firstValueFrom(
+      servers.node('a').query(['coordination', { type: 'overview', name: '' }]),
+    )
+    const { queues } = (await settle(overview)) as Overview
+    return troubleWith(queues, now()).filter((it) => it.includes('overdue'))
+  }
+  expect(await overdue()).toEqual(['Schedules are overdue by up to 2 minutes in "reports".'])
+  on('a')
+  pass(1000)
+  expect(await overdue()).toEqual([])
+})
+
+it('overdue and unplanned schedules show in the status and the metrics', async () => {
+  const now = Date.now()
+  const counts = { waiting: 0, delayed: 0, running: 0, done: 0, failed: 0, completed: 0 }
+  const queues = Object.entries({ late: now - 7_200_000, new: 0, soon: now + 7_200_000 }).map(
+    ([name, nextFiring]) => ({ ...counts, name, isPaused: false, nextFiring }),
+  )
+  expect(troubleWith(queues, now)).toEqual([
+    'Schedules are overdue by up to 2 hours in "late".',
+    'No server has planned the new schedules in "new" yet.',
+  ])
+  const families = await jobMetrics({ query: () => of({ queues }) } as never)
+  const affected = (name: string, least: number) =>
+    families
+      .find((it) => it.name === `rxraft_jobs_schedule_${name}`)!
+      .samples.flatMap(({ labels, value }) =>
+        value === 0 ? [] : [[labels, Number(value) >= least]],
+      )
+  expect(affected('overdue_seconds', 7200)).toEqual([[{ queue: 'late' }, true]])
+  expect(affected('unplanned', 1)).toEqual([[{ queue: 'new' }, true]])
 })
 
 it('long waits show, with a few names', () => {

@@ -69,29 +69,12 @@ describe('promises', () => {
   })
 })
 
-describe('a cold call that is awaited', () => {
-  const returned = <T>(value: T): Promise<T> => Promise.resolve(value)
-
-  it('stays cold and has no `then`, and gets one warning', async () => {
-    const { node, messages } = start()
-    const sum$ = await returned(node.query('sum'))
-    await returned(node.query('sum'))
-    expect([isObservable(sum$), 'then' in sum$]).toEqual([true, false])
-    expect(node.callCounts().reads.linearizable).toBe(0)
-    await node.stop()
-    expect(messages('never-subscribed')).toEqual([expect.stringContaining('await node.read()')])
-  })
-
-  it('gets no warning if somebody subscribes, or with `strict: false`', async () => {
-    const [watched, quiet] = [start(), start({ strict: false })]
-    expect(await firstValueFrom((await returned(watched.node.query('sum'))).pipe(tap()))).toBe(0)
-    void watched.node.snapshot()
-    await returned(quiet.node.snapshot())
-    for (const { node, messages } of [watched, quiet]) {
-      await node.stop()
-      expect(messages('never-subscribed')).toEqual([])
-    }
-  })
+it('a cold call that is awaited stays cold, and has no `then`', async () => {
+  const { node } = start()
+  const sum$ = await Promise.resolve(node.query('sum'))
+  expect([isObservable(sum$), 'then' in sum$]).toEqual([true, false])
+  expect(node.callCounts().reads.linearizable).toBe(0)
+  expect(await firstValueFrom(sum$)).toBe(0)
 })
 
 describe('mistakes in JavaScript', () => {

@@ -77,7 +77,7 @@ it('a stop names the workers, locks and tasks that it could not finish', () => {
   scheduler.schedule(() => void node.stop({ timeout: 200 }), 3_000)
   scheduler.flush()
   expect(messages).toContain(
-    'the node stops, but could not finish the jobs of "mails", the task `flush` of onStop (2 times), the holder of the lock "report": the time was up',
+    'the node stops, but could not finish the jobs of "mails", the task `flush` of onStop (2 times), the holder of the lock "report": the time was up. If it awaits stop() or leave(), remove that await',
   )
 })
 

@@ -76,11 +76,11 @@ it('a handler that subscribes again is not called from within itself', () => {
 
 it('the next leader repeats the commit of a handler that has awaited the stop', async () => {
   const { a, servers, write, notices } = bank()
-  a.consume('retire', async () => void (await a.stop({ timeout: 60_000 }))).subscribe()
+  a.consume('retire', async () => void (await a.stop({ timeout: 1000 }))).subscribe()
   const next = ['b', 'c'].map((id) => collect(servers.node(id).consume('retire', noop)))
   write([1])
   await servers.advance(2000, 50)
   expect(next.flat()).toMatchObject([{ command: 1 }])
   const warning = notices.find(({ code }) => code === 'stop-cut-short')
-  expect(warning?.message).toMatch(/consumer "retire".*write void node\.stop\(\)/)
+  expect(warning?.message).toMatch(/consumer "retire".*remove that await/)
 })

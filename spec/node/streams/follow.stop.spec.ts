@@ -61,7 +61,7 @@ describe('a node that stops while it is followed', () => {
     expect(warningsIn(world)).toEqual([])
     await servers.settle(servers.node('b').stop())
     expect(warningsIn(world)).toContain(
-      'the node stops, but could not finish the handler of follow().run: the time was up',
+      'the node stops, but could not finish the handler of follow().run: the time was up. If it awaits stop() or leave(), remove that await',
     )
   })
 

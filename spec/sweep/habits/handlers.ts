@@ -5,10 +5,10 @@ import { isCall, type Handler } from '../member.ts'
 import { pass, sleep } from '../world/clock.ts'
 import { callBack, handles, isSteady, isStream, once, type Habit, type Habits } from './habit.ts'
 
-/** A stop waits 1 s for a handler that waits for it. */
-const ANSWER_MS = 1_500
+/** The default timeout of a stop, which a handler that awaits the stop uses up. */
+const STOP_TIMEOUT_MS = 5_000
 
-/** Longer than that second, and shorter than the time that a stop leaves for work. */
+/** Shorter than the time that a stop leaves for work. */
 const WORK_MS = 2_000
 
 /** Gives the member a handler that acts at its first call. */
@@ -69,7 +69,6 @@ export const handlers: Habits = {
       const { world } = cell
       const begun$ = new Subject<void>()
       let workEnded = Infinity
-      // This continuation is outside the handler's asynchronous context, like that of a signal.
       void firstValueFrom(begun$).then(() => void world.stop())
       handleFirst(cell, async () => {
         begun$.next()
@@ -85,13 +84,8 @@ export const handlers: Habits = {
   },
   'handler awaits the stop': {
     when: (it) => handles(it) && isSteady(it),
-    begin: (cell) =>
-      handleFirst(cell, async () => {
-        const began = performance.now()
-        await cell.expect('the awaited stop', cell.world.stop())
-        const took = performance.now() - began
-        if (took > ANSWER_MS) cell.fault('the stop waits for its own caller', `for ${took} ms`)
-      }),
+    workMs: STOP_TIMEOUT_MS,
+    begin: (cell) => handleFirst(cell, () => cell.expect('the awaited stop', cell.world.stop())),
   },
   'resubscribe under a running handler': {
     when: (it) => handles(it) && isStream(it) && it.member.isSerial,

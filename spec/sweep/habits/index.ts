@@ -8,7 +8,6 @@ import { handlers } from './handlers.ts'
 import { loops } from './loops.ts'
 import { mistakes } from './mistakes.ts'
 import { operators } from './operators.ts'
-import { schedules } from './schedules.ts'
 import { signals } from './signals.ts'
 import { subscribers } from './subscribers.ts'
 
@@ -21,7 +20,6 @@ const GROUPS: Record<HabitGroup, Habits> = {
   handlers,
   changes,
   mistakes,
-  schedules,
 }
 
 export interface NamedHabit extends Habit {

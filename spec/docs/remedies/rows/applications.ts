@@ -59,7 +59,7 @@ export const applications: Remedy[] = [
     title: 'a server that is short of memory takes rows again when some are deleted',
     advice: {
       'notice memory-high': 'Delete data',
-      'notice memory-full': ['Delete data', 'the largest is'],
+      'notice memory-full': 'Delete data',
     },
     async follow() {
       let rows = 0

@@ -301,18 +301,6 @@ export const calls: Remedy[] = [
     },
   },
   {
-    title: 'a cold call that was awaited takes effect as the promise that the warning names',
-    advice: { 'notice never-subscribed': 'await node.promises.snapshot()' },
-    async follow() {
-      const s = await running('a', { strict: true })
-      await Promise.resolve(s.node('a').snapshot())
-      await s.logs('a', 'never-subscribed')
-      expect(s.status('a').snapshotIndex).toBe(0)
-      await s.done(s.node('a').promises.snapshot())
-      expect(s.status('a').snapshotIndex).toBeGreaterThan(0)
-    },
-  },
-  {
     title: 'an option is accepted with the value that the error expects',
     advice: { 'error config': "it should be a non-empty string, such as 'a'" },
     async follow() {

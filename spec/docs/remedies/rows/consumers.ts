@@ -156,21 +156,6 @@ export const consumers: Remedy[] = [
     },
   },
   {
-    title: 'a consumer that no server runs delays no snapshot once a follower has forgotten it',
-    advice: { 'notice consumer-unused': "forgetConsumer('mailer')" },
-    async follow() {
-      const s = await running('ab', { snapshotEntries: 10 })
-      mailing(s, 'a')
-      await s.until(() => s.node('b').consumerStatus()[0]?.lag === 0)
-      s.start('ab')
-      for (let i = 0; i < 12; i++) await s.apply('a')
-      s.cluster.pass(300_000)
-      await s.logs('a', 'consumer-unused')
-      await s.done(s.node('b').promises.forgetConsumer('mailer'))
-      await s.until(() => s.status('a').snapshotIndex > 0)
-    },
-  },
-  {
     title: 'a consumer that is out of use holds nothing back once it is forgotten',
     advice: { 'notice consumer-behind': ['If it is out of use', 'forgetConsumer('] },
     async follow() {

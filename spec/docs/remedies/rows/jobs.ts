@@ -1,11 +1,6 @@
-import { BehaviorSubject, firstValueFrom, lastValueFrom, merge, NEVER } from 'rxjs'
+import { BehaviorSubject, firstValueFrom, lastValueFrom, NEVER } from 'rxjs'
 import { combine } from 'rxraft'
-import {
-  coordinate,
-  coordination,
-  type AddOptions,
-  type CoordinateOptions,
-} from 'rxraft/coordination'
+import { coordinate, coordination, type CoordinateOptions } from 'rxraft/coordination'
 import { expect } from 'vitest'
 import { newSchedule } from '../../../../extensions/coordination/newSchedule.ts'
 import { duringTest } from '../../../support/duringTest.ts'
@@ -41,50 +36,6 @@ export const jobs: Remedy[] = [
     },
   },
   {
-    title: 'a job that adds its next run goes on with `onceUntil` and `key`',
-    advice: { 'notice job-blocks-itself': "{ once, onceUntil: 'start', key: once }" },
-    async follow() {
-      const { s, shop } = await coordinating()
-      const queue = shop.queue<AddOptions>('polls')
-      const next = (options: AddOptions) => queue.add(options, { ...options, delay: 100 })
-      let runs = 0
-      duringTest(queue.work(({ value }) => (runs++, next(value))))
-      await s.done(next({ once: 'first' }))
-      await s.logs('a', 'job-blocks-itself')
-      await s.done(next({ once: 'second', onceUntil: 'start', key: 'second' }))
-      await s.until(() => runs > 3)
-    },
-  },
-  {
-    title: 'a slow schedule has no backlog once it skips',
-    advice: { 'notice schedule-backlog': "{ overlap: 'skip' }" },
-    async follow() {
-      const { s, shop } = await coordinating()
-      duringTest(shop.schedule('waits', '* * * * * *').run(() => NEVER))
-      duringTest(shop.schedule('skips', '* * * * * *').run(() => NEVER, { overlap: 'skip' }))
-      await s.logs('a', 'schedule-backlog')
-      expect(await s.done(shop.queue('skips:firings').counts())).toMatchObject({ waiting: 0 })
-    },
-  },
-  {
-    title: 'two schedules both get each firing once their names differ',
-    advice: { 'notice schedule-name-shared': 'give each a name of its own' },
-    async follow() {
-      const { s, shop } = await coordinating()
-      const runs = new Map<string, number>()
-      const start = (name: string, handler: string) =>
-        shop
-          .schedule(name, '* * * * * *')
-          .run(() => void runs.set(handler, (runs.get(handler) ?? 0) + 1))
-      const mistaken = merge(start('cleanup', 'logs'), start('cleanup', 'files')).subscribe()
-      await s.logs('a', 'schedule-name-shared')
-      mistaken.unsubscribe()
-      runs.clear()
-      duringTest(merge(start('logs', 'logs'), start('files', 'files')))
-      await s.until(() => runs.get('logs') === 3 && runs.get('files') === 3)
-    },
-  },
-  {
     title: 'the result of an older job is found with a higher `keep`',
     advice: { 'error job-not-found': 'raise `keep`' },
     async follow() {
@@ -99,37 +50,6 @@ export const jobs: Remedy[] = [
       }
       gotError('job-not-found', await outcomeOf(() => firstOfThree(1)))
       expect(await firstOfThree(3)).toBe(1)
-    },
-  },
-  {
-    title: 'a queue keeps its results once all workers have the same retention',
-    advice: { 'notice retention-differs': 'give every worker of the queue the same ones' },
-    async follow() {
-      const { s, shop } = await coordinating()
-      const queue = shop.queue<number, number>('mails')
-      const worker = (keep: number) => queue.work(({ value }) => value, { keep })
-      duringTest(worker(3))
-      const odd = worker(1).subscribe()
-      await s.done(queue.add(0))
-      await s.logs('a', 'retention-differs')
-      odd.unsubscribe()
-      duringTest(worker(3))
-      const ids = []
-      for (const value of [1, 2, 3]) ids.push(await s.done(queue.add(value)))
-      await s.pass(2_000)
-      expect(await s.done(queue.result(ids[0]!))).toBe(1)
-    },
-  },
-  {
-    title: 'work under a lock ends without its inner hold',
-    advice: { 'notice nested-wait': 'remove the inner hold' },
-    async follow() {
-      const { s, shop } = await coordinating()
-      const lock = shop.lock('x')
-      const nested = lock.hold(() => lock.hold(() => 'paid')).subscribe()
-      await s.logs('a', 'nested-wait')
-      nested.unsubscribe()
-      expect(await s.done(lock.hold(() => 'paid'))).toBe('paid')
     },
   },
   {
@@ -265,24 +185,6 @@ export const jobs: Remedy[] = [
       await s.done(shop.unschedule('x'))
       await s.until(() => firings > 1)
       schedule.unsubscribe()
-    },
-  },
-  {
-    title: 'an overdue schedule fires once a server coordinates',
-    advice: { 'notice schedule-overdue': 'Call coordinate(node)' },
-    async follow() {
-      const { s, on, shop } = await coordinating('ab')
-      await s.done(shop.queue('q').setSchedule('x', { every: 10_000 }, 1))
-      s.start('ab')
-      s.cluster.pass(300_000)
-      await s.logs('a', 'schedule-overdue')
-      await s.done(
-        firstValueFrom(
-          on('a')
-            .queue('q')
-            .work(() => 0),
-        ),
-      )
     },
   },
   {

@@ -8,9 +8,7 @@ import {
   type UpgradeBlocked,
 } from 'rxraft'
 import { memory } from 'rxraft/storage/memory'
-import { Table } from 'rxraft/table'
 import { expect } from 'vitest'
-import { heapBytes } from '../../../../lib/support/memory.ts'
 import { pasted, release } from '../../../node/combine/releases.ts'
 import { copy, type Remedy } from '../remedy.ts'
 import { buggy, running, Servers, sum, type Options } from '../servers.ts'
@@ -327,56 +325,6 @@ export const machines: Remedy[] = [
     },
   },
   {
-    title: 'commands that copied a large Map copy nothing with a table',
-    advice: { 'notice slow-commands': 'keep them in a Table' },
-    async follow() {
-      const rows = Array.from({ length: 1_000 }, (_, i) => [i, i] as [number, number])
-      let copied = 0
-      const s: Servers = new Servers('a', () => ({
-        // Copying an item takes a microsecond on this clock.
-        scheduler: {
-          now: () => s.cluster.clock.now() + copied / 1_000,
-          schedule: (...work) => s.cluster.clock.schedule(...work),
-        },
-      }))
-      const withMap = (map: Map<number, number>, key: number) => {
-        copied += map.size
-        return [new Map(map).set(key, 0), null]
-      }
-      const withTable = (table: Table<number, number>, key: number) => [table.with(key, 0), null]
-      s.start('a', { machine: { initial: new Map(rows), apply: withMap } })
-      for (let key = 0; key < 20; key++) await s.apply('a', key)
-      await s.logs('a', 'slow-commands')
-      s.start('a', { machine: { initial: Table.from(rows), apply: withTable } })
-      for (let key = 0; key < 20; key++) await s.apply('a', key)
-      expect(s.notices('a', 'slow-commands')).toEqual([])
-    },
-  },
-  {
-    title: 'rows that shared a long text add nothing to a snapshot with its key',
-    advice: { 'notice shared-values': 'Keep each shared value once, and only its key in the rows' },
-    async follow() {
-      const terms = 'x'.repeat(heapBytes() / 1_000)
-      const shopWith = (row: object) => ({
-        initial: { terms: { first: terms }, orders: [] as object[] },
-        apply: (shop: { orders: object[] }, count: number) => [
-          {
-            ...shop,
-            orders: [...shop.orders, ...Array.from({ length: count }, () => ({ ...row }))],
-          },
-          null,
-        ],
-      })
-      const s = new Servers('a', () => ({ strict: false }))
-      s.start('a', { machine: shopWith({ terms }) })
-      for (let i = 0; i < 10; i++) await s.apply('a', 200)
-      await s.logs('a', 'shared-values')
-      s.start('a', { machine: shopWith({ terms: 'first' }) })
-      for (let i = 0; i < 10; i++) await s.apply('a', 200)
-      expect(s.notices('a', 'shared-values')).toEqual([])
-    },
-  },
-  {
     title: 'a live query that read an outside variable is current once that is its field',
     advice: { 'notice impure-query': 'pass the time and outside variables as fields of a query' },
     async follow() {
@@ -399,33 +347,6 @@ export const machines: Remedy[] = [
         .subscribe((total) => seen.push(total))
       await s.apply('a')
       expect([seen, s.notices('a', 'impure-query')]).toEqual([[10], []])
-    },
-  },
-  {
-    title: 'live queries that all ran after each command sleep with `pureQueries`',
-    advice: { 'notice slow-views': 'set `pureQueries: true`' },
-    async follow() {
-      let runs = 0
-      const apply = (lists: object, user: number) => [{ ...lists, [user]: [1] }, null]
-      const query = (lists: Record<number, unknown>, user: number) => (runs++, lists[user])
-      const s: Servers = new Servers('a', () => ({
-        machine: { initial: {}, apply, query },
-        // A query takes a quarter of a millisecond on this clock.
-        scheduler: {
-          now: () => s.cluster.clock.now() + runs / 4,
-          schedule: (...work) => s.cluster.clock.schedule(...work),
-        },
-      }))
-      for (const pureQueries of [false, true]) {
-        s.start('a', { pureQueries, strict: false })
-        for (let user = 0; user < 200; user++) s.node('a').liveQuery(user).subscribe()
-        for (let user = 0; user < 12; user++) await s.apply('a', user)
-        if (!pureQueries) await s.logs('a', 'slow-views')
-        expect(s.notices('a', 'slow-views')).toHaveLength(pureQueries ? 0 : 1)
-        const before = runs
-        await s.apply('a', 0)
-        expect(runs - before).toBe(pureQueries ? 2 : 200)
-      }
     },
   },
   {

@@ -6,7 +6,6 @@ import { promisify } from 'node:util'
 import { expect, onTestFinished, vi } from 'vitest'
 import { containing, listen } from '../../../kv/support.ts'
 import { eventually } from '../../../../tools/rig/eventually.ts'
-import * as heaps from '../../../node/machines/restoring/heapServers.ts'
 import { copy, got, outcomeOf, type Remedy } from '../remedy.ts'
 import { Stores, success, typed } from '../stores.ts'
 
@@ -37,18 +36,6 @@ async function grownByList(): Promise<Stores> {
 }
 
 export const starts: Remedy[] = [
-  {
-    title: 'a start that has run out of heap works with the size that it has named',
-    advice: { 'notice heap-too-small': 'Start it with --max-old-space-size=' },
-    async follow() {
-      const [start, rows] = [await heaps.heapServers(), heaps.rowsFor(1.5)]
-      await (await start('a', heaps.LARGE)).ask(`put 0 ${rows}`)
-      const { child } = await start('a', heaps.SMALL)
-      await child.exited
-      const warning = got('notice heap-too-small', heaps.warningBeforeCrash(child.stderr))
-      expect(await (await start('a', heaps.advisedHeap(warning))).ask('size')).toBe(rows)
-    },
-  },
   {
     title: 'a server starts when the process on its port stops',
     advice: {

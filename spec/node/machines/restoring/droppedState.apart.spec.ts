@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { BehaviorSubject, concatMap, filter, firstValueFrom, map, merge, NEVER } from 'rxjs'
+import { BehaviorSubject, concatMap, filter, firstValueFrom, map, merge } from 'rxjs'
 import { share, take, type Observable } from 'rxjs'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { combine, type Consistency, type Storage } from 'rxraft'
@@ -19,7 +19,6 @@ vi.mock('../../../../node/machines/restoring/heapUse.ts', () => ({
     used: () => heap.used,
     lasting: () => 0,
     containerShare: () => heap.containerShare,
-    collected$: NEVER,
   }),
 }))
 

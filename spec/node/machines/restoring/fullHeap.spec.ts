@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { LONG, RELEASE, releaseUnless } from '../../../support/releaseTier.ts'
-import { advisedHeap, heapServers, LARGE, rowsFor, SMALL } from './heapServers.ts'
-import { warningBeforeCrash } from './heapServers.ts'
+import { RELEASE, releaseUnless } from '../../../support/releaseTier.ts'
+import { heapServers, LARGE, rowsFor, SMALL } from './heapServers.ts'
 
 const FULL = rowsFor(0.87)
 
@@ -16,7 +15,7 @@ async function behind(kind: 'table' | 'map', before: number, after: number) {
   for (const order of ['put 0 1', 'put 0 1', `put ${before} ${after}`, 'snapshot'])
     await a.ask(order)
   b.child.signal('SIGCONT')
-  return { start, b }
+  return b
 }
 
 describe('a follower installs a snapshot over an old state', () => {
@@ -30,20 +29,12 @@ describe('a follower installs a snapshot over an old state', () => {
       releaseUnless(kind === 'table' && share === 0.7),
       async () => {
         const rows = rowsFor(share)
-        const { b } = await behind(kind, rows - 500, rows)
+        const b = await behind(kind, rows - 500, rows)
         expect(await b.ask('size')).toBe(rows)
         expect(await b.ask('drops')).toBeGreaterThan(0)
         expect(await b.ask('alive')).toBeGreaterThan((share - 0.05) * SMALL)
-        if (share < 0.8) expect(b.child.stderr).not.toContain('may run out')
       },
     )
-
-  it('or says how much heap that needs', RELEASE, async () => {
-    const { start, b } = await behind('table', rowsFor(0.6), rowsFor(2))
-    await b.child.exited
-    const heap = advisedHeap(warningBeforeCrash(b.child.stderr))
-    expect(await (await start('b', heap)).ask('size')).toBe(rowsFor(2))
-  })
 })
 
 describe('a server restarts, and takes a snapshot, with 87 % of its heap', RELEASE, () => {
@@ -63,36 +54,4 @@ describe('a server restarts, and takes a snapshot, with 87 % of its heap', RELEA
     if (size > 0) expect(await a.ask('alive')).toBeGreaterThan(0.83 * SMALL)
     expect(await a.ask('snapshot')).toBeGreaterThan(0)
   })
-})
-
-describe('a start that runs out of heap has named a size that suffices, and says nothing with that', () => {
-  const cases = [
-    ['table', 'snapshot', 1.5, undefined],
-    ['table', 'log', 1.5, undefined],
-    ['table', 'one batch', 1.5, undefined],
-    ['map', 'snapshot', 1.5, undefined],
-    ['table', 'snapshot', 1.05, '0.7'],
-    ['table', 'snapshot', 5, '0.7'],
-    ['table', 'log', 5, '0.7'],
-  ] as const
-  for (const [i, [kind, place, share, release]] of cases.entries())
-    it(
-      `for a ${kind} of ${share} heaps in the ${place} of ${release ?? 'this release'}`,
-      i === 0 ? LONG : RELEASE,
-      async () => {
-        const start = await heapServers(kind)
-        const writer = await start('a', LARGE, release)
-        const rows = await writer.ask(
-          `${place === 'one batch' ? 'make' : 'put 0'} ${rowsFor(share)}`,
-        )
-        if (place === 'snapshot') await writer.ask('snapshot')
-        const { child } = await start('a', SMALL)
-        await child.exited
-        const heap = advisedHeap(warningBeforeCrash(child.stderr))
-        expect(heap, child.stderr).toBeLessThanOrEqual(3 * share * SMALL)
-        const again = await start('a', heap)
-        expect(await again.ask('size')).toBe(rows)
-        expect(again.child.stderr).not.toContain('may run out')
-      },
-    )
 })

@@ -45,10 +45,3 @@ export async function heapServers(kind: 'table' | 'map' = 'table') {
     return { child, ask }
   }
 }
-
-/** The advice in the output of a server that has run out of heap. */
-export const warningBeforeCrash = (output: string): string =>
-  /^.*may run out of memory.*$(?=[^]*heap out of memory)/m.exec(output)?.[0] ?? ''
-
-export const advisedHeap = (warning: string): number =>
-  Number(/--max-old-space-size=(\d+)/.exec(warning)?.[1])

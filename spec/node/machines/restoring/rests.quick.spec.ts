@@ -25,7 +25,6 @@ function scene(lasting: number) {
       lasting: () => lasting,
       containerShare: () => 0,
       spare: () => ({ heap: 100, container: 100, heapLimit: 100 }),
-      collected$: NEVER,
     },
   }
 }
