@@ -108,7 +108,7 @@ const machine = sqlite(path, {
   apply: (db, bytes) => db.run('insert into t values (zeroblob(?))', bytes),
   query: (db) => db.get('select count(*) as rows from t'),
 })
-const node = raft({ id: 'a', machine, storage: file(path + '.log', { segmentBytes: 1 << 20 }), log: false })
+const node = raft({ id: 'a', machine, storage: file(path + '.log'), log: false })
 node.status$.subscribe({ error: (error) => console.log(String(error)) })
 const running = node.connect()
 await node.ready()

@@ -23,7 +23,7 @@ export function refuseUnknown(picture: string, example: string): void {
 
 /** Whether a text stays one marble when it is pasted between quotes. */
 export const isPrintable = (text: string): boolean =>
-  text.length === 1 && /[^-#|()'\\\s\p{C}]/u.test(text)
+  text.length === 1 && /[^-#|?()'\\\s\p{C}]/u.test(text)
 
 /** The expected diagram. */
 interface ExpectedDiagram {

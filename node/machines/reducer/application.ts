@@ -71,7 +71,7 @@ export interface Application<Q, A> extends Required<Snapshots> {
   /** The pieces of the present state. */
   readonly pieces: () => SnapshotPieces
   /** What a snapshot or a backup says about them. */
-  readonly form: () => Form | undefined
+  readonly form: () => Form
 }
 
 interface ApplicationOptions {
@@ -334,7 +334,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   readonly capture = (): Capture => {
     const form = this.form()
     const pieces = this.pieces()
-    const facts = piecesOf(this.#facts, { ...this.#probe(), ...(form && { form }) })
+    const facts = piecesOf(this.#facts, { ...this.#probe(), form })
     const encoder = new ChunkEncoder(concatPieces(facts, pieces), this.options.spare)
     const next: Capture['next'] = (give, fail) => encoder.next(give, fail)
     return { position: this.#position, next, close: () => encoder.close() }

@@ -36,7 +36,7 @@ export const freezeState = (
       waitingAfter: facts.outbox.base,
       facts: saveFacts(facts),
       sessions: facts.sessions.list(),
-      form: form && { ...form, partVersions: facts.partVersions },
+      form: { ...form, partVersions: facts.partVersions },
       spare,
       get pieces() {
         if (pieces instanceof Error) throw pieces

@@ -95,12 +95,12 @@ it.each([
   )
 })
 
-it('the first event of `memory()` equals the value of a released marble test', async () => {
+it('the first event of `memory()` has no hidden fields that a marble test would compare', async () => {
   const loaded = await firstValueFrom(NEVER.pipe(memory()))
   deepStrictEqual(loaded, { type: 'restored', term: 0, vote: undefined, batches: [] })
 })
 
-it('a piped `memory()` in a marble test gets the save of its bookmark, which has a column', () => {
+it('a piped `memory()` keeps its bookmark without a save', () => {
   const time = new VirtualCluster()
   const requests: DiskRequest[] = []
   const storage = pipe(
@@ -114,11 +114,11 @@ it('a piped `memory()` in a marble test gets the save of its bookmark, which has
     storage,
     scheduler: time.clock,
     turnScheduler: time.clock,
-    shortcuts: true,
   })
   const running = node.connect()
   time.pass(3_000)
   running.unsubscribe()
   time.stop()
-  expect(JSON.stringify(requests.at(-1))).toContain('bookmark')
+  expect(requests).not.toEqual([])
+  expect(JSON.stringify(requests)).not.toContain('bookmark')
 })

@@ -208,34 +208,20 @@ describe('a schedule', () => {
   })
 })
 
-it('an unknown option gives one warning with the right name, and an error under strict', async () => {
-  const { a, on, settle } = createWorld()
-  const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined)
-  onTestFinished(() => warn.mockRestore())
-  for (let i = 0; i < 2; i++) void a.schedule('x', '* * * * *', { timezone: 'UTC' } as object)
-  void a.queue('q').work(() => 0, { attempts: 1 } as object)
-  await settle(a.queue('q').add('welcome', { to: 'ann' } as object))
-  expect(warn.mock.calls.flat()).toEqual([
-    'rxraft: schedule ignores the option "timezone": write timeZone',
-    'rxraft: work ignores the option "attempts": give attempts to add',
-    expect.stringContaining('jobs have no name'),
-  ])
-  await expect(
-    on('a', { strict: true })
-      .queue('q')
-      .add(1, { jobId: 'x' } as object),
-  ).rejects.toThrow('write once')
-  await expect(
-    on('a', { strict: true })
-      .queue('q')
-      .add(1, { deduplication: { id: 'x' } } as object),
-  ).rejects.toThrow('write once and onceUntil')
+it('an unknown option fails its call, with the right name', async () => {
+  const { a } = createWorld()
+  const queue = a.queue('q')
+  expect(() => a.schedule('x', '* * * * *', { timezone: 'UTC' } as object)).toThrow(
+    'write timeZone',
+  )
+  expect(() => queue.work(() => 0, { attempts: 1 } as object)).toThrow('give attempts to add')
+  await expect(queue.add('welcome', { to: 'ann' } as object)).rejects.toThrow('jobs have no name')
+  await expect(queue.add(1, { jobId: 'x' } as object)).rejects.toThrow('write once')
+  await expect(queue.add(1, { deduplication: { id: 'x' } } as object)).rejects.toThrow(
+    'write once and onceUntil',
+  )
   const limit = { per: 1, max: 1, duration: 1 }
-  expect(() =>
-    on('a', { strict: true })
-      .queue('q')
-      .work(() => 0, { limit }),
-  ).toThrow('write per')
+  expect(() => queue.work(() => 0, { limit })).toThrow('write per')
 })
 
 it('every call with a signal as its only option finds unknown ones', async () => {
@@ -260,15 +246,6 @@ it('a new cluster has the latest rules at once, without a member that has never 
   const { b, settle } = createWorld({ absent: 'c' })
   const id = await settle(b.queue('q').add(1))
   expect((await settle(b.queue('q').get(id)))!.addedAt).toBeDefined()
-})
-
-it('a cluster without a level switches its rules without a member that has never run, after 5 s', async () => {
-  const { b, pass, settle } = createWorld({ absent: 'c', shortcuts: false })
-  const addedAt = async () =>
-    (await settle(b.queue('q').get(await settle(b.queue('q').add(1)))))!.addedAt
-  expect(await addedAt()).toBeUndefined()
-  pass(5000)
-  expect(await addedAt()).toBeDefined()
 })
 
 it('the first job gets the latest rules, though a worker has waited long for the new cluster', async () => {

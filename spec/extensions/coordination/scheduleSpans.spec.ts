@@ -88,10 +88,7 @@ it.each([
 )
 
 it('runAt on a schedule points to startAt', async () => {
-  const warn = vi.spyOn(console, 'warn').mockReturnValue()
-  onTestFinished(() => warn.mockRestore())
-  await setUp().set(EVERY, { runAt: new Date(5000) } as Options)
-  expect(warn.mock.calls).toEqual([
-    ['rxraft: setSchedule ignores the option "runAt": write startAt'],
-  ])
+  await expect(setUp().set(EVERY, { runAt: new Date(5000) } as Options)).rejects.toThrow(
+    'write startAt',
+  )
 })

@@ -251,12 +251,6 @@ describe('an upgrade', () => {
   })
 })
 
-it('servers without a failure or a version send no notes in a released marble test', () => {
-  const servers = new Servers(repaired, { shortcuts: false })
-  servers.apply(1)
-  expect(servers.status('a').versions).toEqual({ a: 0 })
-})
-
 itSampled([1, 2, 3, 4, 5, 6], 3)('a simulated application with seed %i breaks no rule', (seed) => {
   expect(simulate({ application: true, nodes: 3, seed, duration: 1_000 }).violations).toEqual([])
 })

@@ -75,9 +75,3 @@ it('a version that was rolled back is unknown again', async () => {
   await deploy(s, 'c', sum)
   expect(await failureAt(s, 'b', 1)).toBeInstanceOf(ConfigError)
 })
-
-it('a marble test gets the refusal of an unknown version in the same frame', async () => {
-  const s = await cluster(sum, { shortcuts: false })
-  const refused = firstValueFrom(s.node('b').upgrade(1))
-  await expect(refused).rejects.toThrow(ConfigError)
-})

@@ -120,8 +120,3 @@ it('a new cluster has the latest level, and a witness shows none', async () => {
   expect(s.status('b')).not.toHaveProperty('seal')
   expect(s.status('c')).not.toHaveProperty('level')
 })
-
-it('the status of a marble test has the fields of 0.7', async () => {
-  const s = await running('abc', { shortcuts: false })
-  expect(Object.keys(s.status('a')).filter((it) => ['level', 'seal'].includes(it))).toEqual([])
-})

@@ -23,12 +23,6 @@ it.each(['leader', 'learner'])('the window stays within maxInflightBytes of the 
   expect(mostWithin(sentAt, 80)).toBe(8)
 })
 
-it('a marble test keeps one chunk at a time', () => {
-  const marbles = { shortcuts: false }
-  const { sentAt } = transferSnapshot({ chunks: 20, leader: marbles, learner: marbles })
-  expect(mostWithin(sentAt, 80)).toBe(1)
-})
-
 it('a lost chunk travels again, and the transfer stays quick', () => {
   let count = 0
   const { ms } = transferSnapshot({ link: () => filter((it) => !isChunk(it) || ++count !== 50) })
@@ -63,7 +57,6 @@ it('chunks that take longer than an election timeout do not pile up', () => {
       return timer(freeAt - clock.now(), clock).pipe(map(() => envelope))
     })
   }
-  const marbles = { shortcuts: false }
-  const alone = transferSnapshot({ chunks: 20, link, leader: marbles, learner: marbles })
+  const alone = transferSnapshot({ chunks: 20, link, learner: { maxInflightBytes: CHUNK_BYTES } })
   expect(transferSnapshot({ chunks: 20, link }).ms).toBeLessThanOrEqual(alone.ms)
 })

@@ -107,7 +107,6 @@ describe('a silent leader', () => {
   it.each<[string, Host]>([
     ['an explicit `electionTimeout`', { electionTimeout: [150, 300] }],
     ['adaptive timeouts', { adaptiveTimeouts: { atLeast: 100 } }],
-    ['the timing of a marble test', { shortcuts: false }],
   ])('gets no grace with %s', (_, host) => {
     const { isolateLeader, gap } = running(host)
     isolateLeader()

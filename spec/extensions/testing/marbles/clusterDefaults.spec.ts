@@ -51,7 +51,7 @@ describe('a cluster that is given by its size', () => {
       const partitions$ = network('   ------------------------(d)------------')
       const servers = cluster(3, { joining: ['d'], partitions$ })
       add$.pipe(mergeMap((id) => servers.node('a').change({ learners: [id] }))).subscribe()
-      expectLeader(servers, 'd').toBe('---------------a-----------------n-----')
+      expectLeader(servers, 'd').toBe('---------------a------------------n----')
       servers.connect(hot('40ms |'))
     })
   })

@@ -1,5 +1,5 @@
 // @module-tag search
-// Every diagram that a failure prints can be pasted, and then passes.
+// Every diagram that a failure prints can be pasted, and then passes, or asks for a letter in place of its `?`.
 import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import { asyncScheduler, interval, map, noop, Observable, of, throwError } from 'rxjs'
@@ -31,7 +31,9 @@ function paste(guess: string, test: (diagram: string) => void): void {
     marbles(() => test(guess))
   } catch (error) {
     const [, literal] = /but was +('.*')/.exec(String(error)) ?? expect.fail(String(error))
-    marbles(() => test(runInNewContext(literal!) as string))
+    const pasted = () => marbles(() => test(runInNewContext(literal!) as string))
+    if (literal!.includes('?')) expect(pasted).toThrow('a letter in place of each ?')
+    else pasted()
   }
 }
 
@@ -41,6 +43,7 @@ it('each diagram that expectStream prints passes', () => {
   const values = { x: expect.objectContaining({ id: 1 }) as unknown, long: 2, '-': 3 }
   const streams = fc.oneof(
     streamsOf<unknown>(..."ab?-|#() '\\\n😀", 'word', 2, 3, { id: 1, more: 1 }, undefined),
+    streamsOf<unknown>(...'ab', { id: 1, more: 1 }),
     streamsOf<unknown>(...'55ms.@'),
   )
   fc.assert(
@@ -53,10 +56,13 @@ it('each diagram that expectStream prints passes', () => {
 it('each diagram that expectLeader prints passes', () => {
   const ids = ['a', 'b', '5', 's', 'server-1']
   fc.assert(
-    fc.property(streamsOf(...ids, undefined), fc.constantFrom(...GUESSES), (stream, guess) =>
-      paste(guess, (diagram) =>
-        expectLeader({ ids, leader$: () => played(stream) }, 'a').toBe(diagram),
-      ),
+    fc.property(
+      fc.oneof(streamsOf(...ids, undefined), streamsOf(...'ab5s', undefined)),
+      fc.constantFrom(...GUESSES),
+      (stream, guess) =>
+        paste(guess, (diagram) =>
+          expectLeader({ ids, leader$: () => played(stream) }, 'a').toBe(diagram),
+        ),
     ),
   )
 })
@@ -105,16 +111,16 @@ it('an expectation that begins in a timer fails too', () => {
   expect(() => marbles(late)).toThrow("but was   'a'")
 })
 
-it('a failure that prints a ? says that it is a wildcard, and how to check the value', () => {
+it('a failure that prints a ? shows the value, and passes once that has a letter', () => {
   const stream =
     (value: unknown, diagram: string, values = {}) =>
     () =>
       marbles(() => expectStream(of(value)).toBe(diagram, values))
-  expect(stream(5, '-')).toThrow('A pasted ? accepts any value')
+  expect(stream(5, '-')).toThrow('? is     the number 5')
   stream(5, 'x', { x: 5 })()
   expect(stream(6, 'x', { x: 5 })).toThrow('the number 6')
   expect(stream('a', '-')).toThrow(/\^$/)
   const servers = { ids: ['its-id'], leader$: () => of('its-id') }
-  expect(() => marbles(() => expectLeader(servers).toBe('-'))).toThrow('accepts any server')
+  expect(() => marbles(() => expectLeader(servers).toBe('-'))).toThrow("but was   '?'")
   marbles(() => expectLeader(servers).toBe('x', { x: 'its-id' }))
 })

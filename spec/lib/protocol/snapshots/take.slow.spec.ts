@@ -444,7 +444,7 @@ describe('snapshots in proportion to the state', () => {
 
   it('a slow replay takes none before its end, nor after a warning', () => {
     const { state } = ready(1, proportional)
-    const slow = { ...state, applyTime: 5_000 }
+    const slow = { ...state, catchUp: 'done', applyTime: 5_000 } as const
     const warning = { code: 'replay-differs', message: '' } as const
     const replay = { ...state.comparison.replay, warning }
     expect(isReplaySlow(slow)).toBe(true)

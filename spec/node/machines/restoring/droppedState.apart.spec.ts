@@ -8,7 +8,6 @@ import { memory } from 'rxraft/storage/memory'
 import { Table } from 'rxraft/table'
 import type { DiskRequest } from '../../../../lib/protocol/storage.ts'
 import { collectGarbage } from '../../../support/memory.ts'
-import { raft as releasedRaft } from '../../../../node/raft.ts'
 import { VirtualCluster } from '../../../support/virtualCluster.ts'
 
 const heap = vi.hoisted(() => ({ used: 0, containerShare: 0 }))
@@ -73,12 +72,10 @@ async function scene(options: object = {}, wrap = (machine: object): object => m
   const isOpen$ = new BehaviorSubject(false)
   const common = { members: ['a', 'b', 'c'], snapshotTailBytes: 0 }
   const log = ({ code }: { code: string }) => void codes.push(code)
-  if ('isReleased' in options) servers.releases.set('c', (it) => releasedRaft(it as never) as never)
   for (const id of 'ab') servers.restart(id, { ...common, machine: wrap(machineWith()) as never })
   await servers.settle(servers.node('a').ready())
   const machine = wrap(machineWith(made)) as never
-  const own = 'isReleased' in options ? {} : options
-  const c = servers.restart('c', { ...common, machine, storage: gated(isOpen$), log, ...own })
+  const c = servers.restart('c', { ...common, machine, storage: gated(isOpen$), log, ...options })
   const write = async (count: number) => {
     await servers.settle(servers.node('a').apply(count))
     servers.pass(200)
@@ -268,12 +265,12 @@ describe('a follower without room for two states', () => {
   })
 })
 
-it.each([
-  ['with room for two states', {}, 0],
-  ['in a marble test', { isReleased: true }, 9e8],
-])('a follower %s answers stale reads from its old state', async (_, options, used) => {
-  const { install, size, aliveRows } = await scene(options)
-  heap.used = used
-  await install()
-  expect([await size('stale'), await aliveRows()]).toEqual([ROWS, ROWS])
-})
+it.each([['with room for two states', {}, 0]])(
+  'a follower %s answers stale reads from its old state',
+  async (_, options, used) => {
+    const { install, size, aliveRows } = await scene(options)
+    heap.used = used
+    await install()
+    expect([await size('stale'), await aliveRows()]).toEqual([ROWS, ROWS])
+  },
+)

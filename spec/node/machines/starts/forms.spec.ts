@@ -1,7 +1,8 @@
 import { buffer } from 'node:stream/consumers'
 import { concat, NEVER, of } from 'rxjs'
 import { combine, defineMachine, defineUpgrade, restoreCluster } from 'rxraft'
-import { memory } from 'rxraft/storage/memory'
+import { crc32 } from 'rxraft/storage/custom'
+import { memory, memoryDisk, type MemoryDisk } from 'rxraft/storage/memory'
 import { Table } from 'rxraft/table'
 import { VirtualClock } from '../../../../tools/simulator/time/virtualClock.ts'
 import { describe, expect, it } from 'vitest'
@@ -26,18 +27,31 @@ const BOOKED = new Map([
   ['2B', 'ada'],
 ])
 
-/** Without the behaviours of production, a snapshot has no form, like one of release 0.4. */
+/** Release 0.4 wrote no form. A reader ignores a field that it does not know, so this renames it. */
+function dropForm(disk: MemoryDisk): void {
+  const bytes = Buffer.from(disk.snapshot!.bytes)
+  bytes.write('gone', bytes.indexOf('form'))
+  disk.snapshot = { ...disk.snapshot!, bytes, checksum: crc32(bytes) }
+}
+
 const FORMS = [
-  ['with a form', { shortcuts: true }],
-  ['without a form', { shortcuts: false }],
+  ['with a form', { hasForm: true }],
+  ['without a form', { hasForm: false }],
 ] as const
 
 /** A lone server takes a snapshot with one release, and starts with another. */
-function deployed(before: object, after: object, options = {}, commands: unknown[] = ['1A', '2B']) {
-  const servers = new Servers(before, 'a', options)
+function deployed(
+  before: object,
+  after: object,
+  { hasForm = true, ...options }: Record<string, unknown> = {},
+  commands: unknown[] = ['1A', '2B'],
+) {
+  const disk = memoryDisk()
+  const servers = new Servers(before, 'a', { storage: memory(disk), ...options })
   servers.apply(...commands)
   servers.snapshot()
-  servers.start(after, 'a', { shortcuts: true })
+  if (!hasForm) dropForm(disk)
+  servers.start(after, 'a')
   return servers
 }
 
@@ -153,22 +167,22 @@ describe.each(FORMS)('a snapshot %s', (_, options) => {
     const servers = deployed(release([]), release(['owner']), options, bookings(1))
     expect(servers.state()).toMatchObject({ indexes: ['owner'] })
   })
+})
 
-  it('gains a large index on a follower, which reports the restore once', () => {
-    const rows = Array.from({ length: 10_000 }, (_, i) => [`seat ${i}`, { owner: 'ada' }] as const)
-    const large = { ...indexed([]), initial: Table.from(rows) }
-    const servers = new Servers(large, 'abc', { ...options, snapshotTailBytes: 0 })
-    servers.cluster.partition([['a', 'b'], ['c']])
-    servers.start({ ...large, initial: Table.from(rows, { indexes: ['owner'] }) }, 'c', {}, 0)
-    servers.apply(...bookings(2))
-    servers.snapshot()
-    const restores: number[] = []
-    servers.cluster.node('c').restored$.subscribe((index) => restores.push(index))
-    servers.cluster.partition(undefined)
-    servers.cluster.pass(3_000)
-    const { indexes, size } = servers.state('c') as Table<string, object>
-    expect([restores.length, indexes, size]).toEqual([1, ['owner'], 10_000])
-  })
+it('a table gains a large index on a follower, which reports the restore once', () => {
+  const rows = Array.from({ length: 10_000 }, (_, i) => [`seat ${i}`, { owner: 'ada' }] as const)
+  const large = { ...indexed([]), initial: Table.from(rows) }
+  const servers = new Servers(large, 'abc', { snapshotTailBytes: 0 })
+  servers.cluster.partition([['a', 'b'], ['c']])
+  servers.start({ ...large, initial: Table.from(rows, { indexes: ['owner'] }) }, 'c', {}, 0)
+  servers.apply(...bookings(2))
+  servers.snapshot()
+  const restores: number[] = []
+  servers.cluster.node('c').restored$.subscribe((index) => restores.push(index))
+  servers.cluster.partition(undefined)
+  servers.cluster.pass(3_000)
+  const { indexes, size } = servers.state('c') as Table<string, object>
+  expect([restores.length, indexes, size]).toEqual([1, ['owner'], 10_000])
 })
 
 it('a snapshot loses the index that the code has lost', () => {
@@ -265,7 +279,7 @@ describe('the fields of `initial`', () => {
   })
 
   it('are not added to a snapshot without a form, and the node says so', () => {
-    const servers = deployed(first, withLimit, { shortcuts: false })
+    const servers = deployed(first, withLimit, { hasForm: false })
     expect([servers.state(), servers.codes()]).toEqual([{ seats: '2B' }, ['a restore-differs']])
   })
 
