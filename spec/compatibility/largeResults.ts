@@ -25,7 +25,7 @@ const database = () =>
 const node = raft({
   ...{ id: 'a', proposeTimeout: 120_000, queryTimeout: 120_000, log: false },
   machine: kind === 'SQLite' ? database() : reducer,
-  storage: file(join(directory, 'log')),
+  storage: file(join(directory, 'log'), { segmentSize: 1 << 16 }),
 })
 node.connect()
 await node.ready()

@@ -4,7 +4,7 @@ import { combine, defineMachine, partsOf, raft, type RequestId } from 'rxraft'
 import { coordinate, coordination, enqueue } from 'rxraft/coordination'
 import { file } from 'rxraft/storage/file'
 
-const YEAR_MS = 365 * 24 * 3_600_000
+const LONGEST_MS = 1e12
 
 /** A program that imports the rig would be bundled again for each test. */
 const eventually = (check: () => boolean | Promise<boolean>) =>
@@ -38,9 +38,11 @@ export function open(directory: string, upgrades: readonly number[] = [1]) {
   const node = raft({
     id: 'a',
     machine,
-    storage: file(directory),
+    storage: file(directory, { segmentSize: 1 << 16 }),
     snapshotEntries: 10_000,
     log: false,
+    // The clock stands, so that the frozen schedule never fires again.
+    now: () => 1.8e12,
   })
   node.status$.subscribe({ error: () => undefined })
   node.connect()
@@ -59,7 +61,7 @@ export function open(directory: string, upgrades: readonly number[] = [1]) {
     await eventually(() => node.consumerStatus().some(({ position }) => position >= index))
     books.unsubscribe()
     await node.promises.upgrade(1)
-    await receipts.setSchedule('yearly', { every: YEAR_MS, immediately: true }, 0)
+    await receipts.setSchedule('rare', { every: LONGEST_MS, immediately: true }, 0)
     await eventually(async () => (await receipts.jobs('waiting')).length === 3)
     const request = { session: await node.promises.session(), sequence: 0 }
     await payOnce(request)
@@ -75,7 +77,7 @@ export function open(directory: string, upgrades: readonly number[] = [1]) {
       sum: await own.read({ type: 'sum' }),
       version: (await firstValueFrom(node.status$)).machineVersion,
       jobs: await receipts.jobs('waiting'),
-      schedule: await receipts.getSchedule('yearly'),
+      schedule: await receipts.getSchedule('rare'),
       repeated: await payOnce(request),
     }
     const booked: unknown[] = []

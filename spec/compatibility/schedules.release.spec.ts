@@ -1,30 +1,23 @@
-import { pathToFileURL } from 'node:url'
-import * as engine from 'rxraft'
-import * as parts from 'rxraft/coordination'
 import { seeded } from 'rxraft/testing'
 import { firstValueFrom } from 'rxjs'
 import { expect, it, onTestFinished } from 'vitest'
-import { released } from '../../tools/rig/released.ts'
+import { libraryOf } from '../../tools/rig/released.ts'
 import { record } from '../extensions/coordination/world.ts'
 import { VirtualCluster } from '../support/virtualCluster.ts'
+import * as NEW from '../../tools/rig/library.ts'
+import { frozenCluster, inVirtualTime } from '../support/oldClusters.ts'
 
-const load = async <T>(source: string) =>
-  (await import(pathToFileURL(await released(source, '0.6')).href)) as T
-const NEW = { engine, parts }
-const OLD = {
-  engine: await load<typeof engine>('node/main.ts'),
-  parts: await load<typeof parts>('extensions/coordination/index.ts'),
-}
+const OLD = await libraryOf()
 const SCHEDULES = [
   [{ every: 200 }, { missed: 'all' }],
   [{ every: 500 }, { overlap: 'allow', delay: 700 }],
   ['* * * * * *', { timeZone: 'Europe/Berlin' }],
 ] as const
 
-type Queue = parts.Queue<number>
+type Queue = NEW.Queue<number>
 
 it.each<
-  [string, (node: Pick<engine.RaftNode<never, unknown>, 'seal'>, queue: Queue) => Promise<unknown>]
+  [string, (node: Pick<NEW.RaftNode<never, unknown>, 'seal'>, queue: Queue) => Promise<unknown>]
 >([
   ['seal(6)', (node) => firstValueFrom(node.seal(6))],
   [
@@ -32,25 +25,28 @@ it.each<
     (_, queue) => queue.setSchedule('now', { every: 1e9, immediately: true }, -1),
   ],
 ])(
-  'a cluster of 0.6 upgrades while its schedules fire, loses and doubles none, and can go back until %s',
+  'a cluster that 0.6 began goes from 0.9 to this release and back while its schedules fire, and loses and doubles none, also at %s',
   async (_, seal) => {
+    const { storages } = await frozenCluster('0.6', 'coordination', (old) => ({
+      machine: old.combine(old.coordination),
+    }))
     const servers = new VirtualCluster<unknown, unknown, unknown, unknown, unknown>()
     const { clock, settle } = servers
     onTestFinished(servers.stop)
     const [failures, random, members] = [record(servers.failures$), seeded(1), [...'abc']]
     const runs = SCHEDULES.map((): number[] => [])
     function start(id: string, release: typeof NEW): Queue {
-      if (release === OLD) servers.releases.set(id, OLD.engine.raft)
+      if (release === OLD) servers.releases.set(id, inVirtualTime(OLD))
       else servers.releases.delete(id)
-      const machine = release.engine.combine(release.parts.coordination) as never
+      const machine = release.combine(release.coordination) as never
       const node = servers.restart(id, {
         members,
         machine,
         random,
-        shortcuts: true,
+        storage: storages.get(id)!,
         fingerprintEntries: 16,
       })
-      const queue = release.parts.coordinate(node).queue<number>('q')
+      const queue = release.coordinate(node).queue<number>('q')
       record(queue.work(({ value, due }) => runs[value]?.push(+due!), { concurrency: 9 }))
       return queue
     }
@@ -58,7 +54,7 @@ it.each<
     const passSeconds = () => clock.runUntil(clock.now() - (clock.now() % 1000) + 2150)
     const rules = async () => {
       const result = servers.node('b').apply(['coordination', { type: 'unschedule', name: '-' }])
-      return ((await settle(result)) as parts.CoordinationResult).rules
+      return ((await settle(result)) as NEW.CoordinationResult).rules
     }
     let queue = members.map((id) => start(id, OLD))[0]!
     for (const [i, [when, options]] of SCHEDULES.entries())
@@ -86,8 +82,5 @@ it.each<
       expect(dues).toEqual(dues.map((_, k) => dues[0]! + k * every))
       expect(dues.at(-1)! - dues[0]!).toBeGreaterThan(clock.now() - 3000)
     }
-    start('c', OLD)
-    passSeconds()
-    expect(String(failures.values[0]?.error)).toContain('upgrade rxraft')
   },
 )

@@ -3,9 +3,9 @@ import { join } from 'node:path'
 import { sqlite, type Database } from 'rxraft/machine/sqlite'
 import { replica } from 'rxraft/replica'
 import { expect, it } from 'vitest'
-import { importWithDriver } from '../e2e/oldSqlite.ts'
 import { counter, kept, newDirectory } from '../extensions/replica/support.ts'
-import * as present from './fileLibrary.ts'
+import * as present from '../../tools/rig/library.ts'
+import { frozen } from '../support/frozen.ts'
 
 const small = { segmentSize: 1 << 14 }
 const snapshotsIn = (directory: string) =>
@@ -36,16 +36,11 @@ async function count({ raft, file }: typeof present, directory: string, level?: 
   }
 }
 
-it('snapshots keep the name that 0.5 reads, until the seal of level 5', async () => {
-  const old = await importWithDriver<typeof present>(
-    join(import.meta.dirname, 'fileLibrary.ts'),
-    '0.5',
-  )
-  const directory = newDirectory()
-  for (const library of [old, present, old]) await count(library, directory)
-  expect([await count(present, directory, 5), endingsIn(directory)]).toEqual([4, 'state'])
-  await expect(count(old, directory)).rejects.toThrow('Nothing was changed')
-  expect(await count(present, directory)).toBe(5)
+it('snapshots keep the name that 0.5 gave them, until the seal of level 5', async () => {
+  const { directory } = await frozen('0.5', 'snapshot', (old) => count(old.library, old.directory))
+  expect([await count(present, directory), endingsIn(directory)]).toEqual([2, 'snap'])
+  expect([await count(present, directory, 5), endingsIn(directory)]).toEqual([3, 'state'])
+  expect(await count(present, directory)).toBe(4)
 })
 
 it('a copy with one snapshot under both names starts', async () => {

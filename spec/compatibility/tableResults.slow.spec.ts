@@ -8,10 +8,10 @@ import { network } from 'rxraft/transport/memory'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { structuredCodec } from '../../lib/codec.ts'
 import { resultsOf, SERIES, textOf, type Series } from '../lib/table/values/versions.ts'
-import { importWithDriver } from '../e2e/oldSqlite.ts'
 import { newDirectory } from '../extensions/replica/support.ts'
 import * as today from './tableResults.ts'
 import { releaseUnless } from '../support/releaseTier.ts'
+import { frozen } from '../support/frozen.ts'
 
 const PROGRAM = fileURLToPath(new URL('tableResults.ts', import.meta.url))
 const COMMANDS = 50
@@ -99,29 +99,26 @@ describe.each(Object.entries(SERIES))('results with %s', (name, series) => {
   })
 })
 
-it('release 0.4 reads the results of its cluster, until the seal of level 4 makes them small', async () => {
-  const old = await importWithDriver<typeof today>(PROGRAM, '0.4')
+it('the results of 0.4 return, also from the next snapshot, and the seal of level 4 makes them small', async () => {
   const series = SERIES['added rows']!
-  const ofOld = {
-    ...series,
-    initial: () => old.Table.from(series.initial() as Map<number, object>),
+  const small = { segmentSize: 1 << 16 }
+  const { directory, value: session } = await frozen('0.4', 'table-results', async (old) => {
+    const { start, Table } = await old.load<typeof today>(PROGRAM)
+    const initial = () => Table.from(series.initial() as Map<number, object>)
+    const server = start(
+      { ...series, initial },
+      { storage: old.library.file(old.directory, small) },
+    )
+    return fill(server).finally(server.stop)
+  })
+  const place = () => ({ storage: file(directory, small) })
+  for (let round = 0; round < 2; round++) {
+    const upgraded = start(series, place())
+    expectResults(await upgraded.send(session, COMMANDS), series)
+    await upgraded.snapshot()
+    if (round > 0) expectResults(await upgraded.consume(COMMANDS), series)
+    await upgraded.stop()
   }
-  const directory = newDirectory()
-  const place = () => ({ storage: file(directory) })
-  const founder = old.start(ofOld, place())
-  await founder.pauseConsumer()
-  await founder.stop()
-
-  const upgraded = start(series, place())
-  const session = await fill(upgraded)
-  await upgraded.stop()
-
-  const rolledBack = old.start(ofOld, place())
-  onTestFinished(async () => void (await rolledBack.stop()))
-  expectResults(await rolledBack.send(session, COMMANDS), series)
-  expectResults(await rolledBack.consume(COMMANDS), series)
-  await rolledBack.snapshot()
-  await rolledBack.stop()
 
   const sealed = start(series, place())
   await sealed.node.promises.seal(4)

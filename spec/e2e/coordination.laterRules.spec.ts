@@ -1,89 +1,83 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { createHash } from 'node:crypto'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
-import * as engine from 'rxraft'
-import * as today from 'rxraft/coordination'
-import * as database from 'rxraft/machine/sqlite'
-import { file } from 'rxraft/storage/file'
-import { network } from 'rxraft/transport/memory'
-import { firstValueFrom, lastValueFrom } from 'rxjs'
+import { waitForDirectory } from 'rxraft/storage/file'
+import { lastValueFrom } from 'rxjs'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { newSchedule } from '../../extensions/coordination/newSchedule.ts'
-import { temporaryPath } from '../adapters/machine/support.ts'
 import { randomHistory, sessionOf, tickOf, value } from '../extensions/coordination/commands.ts'
-import { record } from '../extensions/coordination/world.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
-import { released, type Release } from '../../tools/rig/released.ts'
+import type { Library } from '../../tools/rig/released.ts'
 import { itSampled } from '../support/releaseTier.ts'
+import * as today from '../../tools/rig/library.ts'
+import { frozen } from '../support/frozen.ts'
+import { SMALL } from '../support/oldClusters.ts'
 
-const load = async <T>(source: string, release: Release) =>
-  (await import(pathToFileURL(await released(source, release)).href)) as T
-const NEW = { engine, parts: today }
-const OLD = {
-  engine: await load<typeof engine>('operators/engine/index.ts', '101af34'),
-  parts: await load<typeof today>('coordination/index.ts', '101af34'),
-}
-const V03 = {
-  engine: await load<typeof engine>('operators/main.ts', '620b42d'),
-  parts: await load<typeof today>('coordination/index.ts', '620b42d'),
-}
-const V05 = {
-  engine: await load<typeof engine>('node/main.ts', '0.5'),
-  parts: await load<typeof today>('extensions/coordination/index.ts', '0.5'),
-}
-const V06 = await load<typeof today>('extensions/coordination/index.ts', '0.6')
-const V07 = await load<typeof today>('extensions/coordination/index.ts', '0.7')
-/** By the latest rules that each release has. */
-const MACHINES = {
-  1: OLD.parts.coordination.coordination,
-  2: V03.parts.coordination.coordination,
-  3: V05.parts.coordination.coordination,
-  4: V06.coordination.coordination,
-  5: V07.coordination.coordination,
-}
-const [machine, own] = [OLD.parts.coordination.coordination, today.coordination.coordination]
-const codec = engine.msgpack<unknown>()
+type Machine = typeof own
+
+const own = today.coordination.coordination
+/** A release whose latest rules have each number. */
+const RELEASES = ['0.2', '101af34', '620b42d', '0.5', '0.6', '0.7', '0.9'] as const
+const codec = today.msgpack<unknown>()
 const bytesOf = (value: unknown) => Buffer.from(codec.encode(value)).toString('latin1')
 
-itSampled(
-  [
-    [1, 1],
-    [1, 2],
-    [2, 3],
-    [2, 4],
-    [3, 5],
-    [3, 6],
-    [4, 7],
-    [4, 8],
-    [5, 9],
-    [5, 10],
-  ] as const,
-  4,
+const hashOf = (value: unknown) => createHash('sha256').update(codec.encode(value)).digest('hex')
+
+/** Expects that `run` returns with today's machine what it has returned with that of a release. */
+async function expectAsReleased(rules: number, name: string, run: (machine: Machine) => unknown) {
+  const { value } = await frozen(RELEASES[rules]!, name, ({ library }) =>
+    Promise.resolve(run(library.coordination.coordination)),
+  )
+  expect(run(own)).toEqual(value)
+}
+
+type Entry = Pick<ReturnType<typeof randomHistory>[number], 'index' | 'term' | 'command'>
+
+/** A hash of the results, the snapshot and the fingerprint, for every 50 entries. */
+function hashesOf(machine: Machine, log: readonly Entry[]): string[] {
+  let state = machine.initial
+  const results: unknown[] = []
+  return log.flatMap((entry) => {
+    const [next, result] = machine.apply(state, entry.command, entry)
+    state = next
+    results.push(bytesOf(result))
+    if (entry.index % 50 > 0) return []
+    return hashOf([results.splice(0), [...machine.snapshot(state)], machine.fingerprint(state)])
+  })
+}
+
+it.each(
+  RELEASES.flatMap((release, rules) => [1, 2].map((n) => [release, rules, 2 * rules + n] as const)),
 )(
-  "under the rules %i, today's commands give the bytes of their release: seed %i",
-  ([rules, seed]) => {
-    const machine = MACHINES[rules]
-    let state = machine.initial
-    for (const entry of randomHistory(seed, 1500, ...[100, 200, 300, 400, 500].slice(0, rules))) {
-      const [next, result] = machine.apply(state, entry.command, entry)
-      state = next
-      expect(bytesOf(entry.result)).toBe(bytesOf(result))
-      if (entry.index % 50 > 0) continue
-      expect(bytesOf([...own.snapshot(entry.state)])).toBe(bytesOf([...machine.snapshot(state)]))
-      expect(own.fingerprint(entry.state)).toBe(machine.fingerprint(state))
-    }
+  'a log gives the results and the bytes of %s, under the rules %i: seed %i',
+  async (release, rules, seed) => {
+    const { directory, value } = await frozen(release, `coordination-log-${seed}`, (old) => {
+      const upgradesAt = Array.from({ length: rules }, (_, i) => 100 * (i + 1))
+      const log = randomHistory(seed, 1500, ...upgradesAt).map(({ index, term, command }) => ({
+        index,
+        term,
+        command,
+      }))
+      writeFileSync(join(old.directory, 'log'), codec.encode(log))
+      return Promise.resolve(hashesOf(old.library.coordination.coordination, logIn(old.directory)))
+    })
+    expect(hashesOf(own, logIn(directory))).toEqual(value)
   },
 )
 
-itSampled([3, 2, 1] as const, 3)('so does a backlog of timers: rules %i', (rules) => {
-  const machine = MACHINES[rules]
-  let [theirs, ours, index] = [machine.initial, own.initial, 0]
+const logIn = (directory: string) => codec.decode(readFileSync(join(directory, 'log'))) as Entry[]
+
+itSampled([3, 2, 1] as const, 3)('so does a backlog of timers: rules %i', (rules) =>
+  expectAsReleased(rules, 'coordination-timers', (machine) => backlogOfTimers(machine, rules)),
+)
+
+function backlogOfTimers(machine: Machine, rules: number): string[] {
+  let state = machine.initial
+  const hashes: string[] = []
   const apply = (command: today.CoordinationCommand) => {
-    const context = { index: ++index, term: 1 }
-    const [old, now] = [machine.apply(theirs, command, context), own.apply(ours, command, context)]
-    ;[theirs, ours] = [old[0], now[0]]
-    expect(
-      bytesOf([now[1], ...own.snapshot(ours)]) === bytesOf([old[1], ...machine.snapshot(theirs)]),
-    ).toBe(true)
+    const [next, result] = machine.apply(state, command, { index: hashes.length + 1, term: 1 })
+    state = next
+    hashes.push(hashOf([result, ...machine.snapshot(state)]))
   }
   apply({ type: 'upgrade', rules })
   apply({
@@ -96,14 +90,15 @@ itSampled([3, 2, 1] as const, 3)('so does a backlog of timers: rules %i', (rules
   const work = { type: 'work', name: 'news', session: sessionOf('s'), keep: 0, onceFor: 0 } as const
   for (let i = 0; i < 4; i++) {
     apply(limit)
-    apply(tickOf(ours, 5))
+    apply(tickOf(state, 5))
     apply({ ...work, reports: [], take: 200 })
   }
-})
+  return hashes
+}
 
 it.each([1, 2, 3, 4, 5] as const)(
   'the rules %i refuse and ignore what their release does',
-  (rules) => {
+  async (rules) => {
     const outcomeOf = (machine: typeof own, command: object) => {
       const context = { index: 1, term: 1 }
       const [state] = machine.apply(machine.initial, { type: 'upgrade', rules }, context)
@@ -114,7 +109,7 @@ it.each([1, 2, 3, 4, 5] as const)(
         return String(error)
       }
     }
-    for (const command of [
+    const commands = [
       { type: 'removeByOnce', name: 'q', once: 'x' },
       { type: 'refund', name: 'l', per: 1, cost: 1, window: 1 },
       { type: 'add', name: 'q', jobs: [{ value, onceUntil: 7, replace: 7 }] },
@@ -131,35 +126,37 @@ it.each([1, 2, 3, 4, 5] as const)(
       newSchedule('q', 's', { every: 1000, immediately: true }, 1, {}),
       newSchedule('q', 's', '@daily', 1, { startAt: 1 }),
       { ...newSchedule('q', 's', '@daily', 1, { startAt: 1 }), type: 'setSchedule' },
-    ])
-      expect(outcomeOf(own, command)).toEqual(outcomeOf(MACHINES[rules], command))
+    ]
+    await expectAsReleased(rules, 'coordination-refusals', (machine) =>
+      commands.map((command) => outcomeOf(machine, command)),
+    )
   },
 )
 
-it.each([7, '', 'x'.repeat(2000)])('no rules refuse a trace that 101af34 ignores: %#', (trace) => {
+it.each([1, 2])('the rules %i refuse no trace that 101af34 ignores', async (rules) => {
   const context = { index: 1, term: 1 }
-  const add = { type: 'add', name: 'q', jobs: [{ value, trace: trace as string }] } as const
-  const [theirs] = machine.apply(machine.initial, { type: 'upgrade', rules: 1 }, context)
-  for (const rules of [1, 2]) {
-    const [ours] = own.apply(own.initial, { type: 'upgrade', rules }, context)
-    const [[old], [now]] = [machine.apply(theirs, add, context), own.apply(ours, add, context)]
-    expect(now.tables.jobs.get(['q', 1])).toEqual(old.tables.jobs.get(['q', 1]))
-  }
+  await expectAsReleased(1, 'coordination-traces', (machine) =>
+    [7, '', 'x'.repeat(2000)].map((trace) => {
+      const upgrade = { type: 'upgrade', rules: machine === own ? rules : 1 } as const
+      const add = { type: 'add', name: 'q', jobs: [{ value, trace: trace as string }] } as const
+      const [state] = machine.apply(
+        machine.apply(machine.initial, upgrade, context)[0],
+        add,
+        context,
+      )
+      return bytesOf(state.tables.jobs.get(['q', 1]))
+    }),
+  )
 })
 
-type Node = engine.RaftNode<unknown, unknown, unknown, unknown>
+type Node = today.RaftNode<unknown, unknown, unknown, unknown>
 
-function start(release: typeof NEW, path: string, isDatabase: boolean, options: object) {
-  const { raft, combine } = release.engine
-  const machine = isDatabase
-    ? database.sqlite(path, release.parts.sqliteCoordination)
-    : combine(release.parts.coordination)
-  const storage = file(join(path, '..', 'log'))
-  const node: Node = raft({ id: 'a', machine: machine as never, storage, log: false, ...options })
-  const status = record(node.status$)
+function start(library: Library, directory: string, machine: unknown) {
+  const storage = library.file(join(directory, 'log'), SMALL)
+  const node: Node = library.raft({ id: 'a', machine: machine as never, storage, log: false })
   node.connect()
-  onTestFinished(() => node.stop())
-  return { node, status, shop: release.parts.coordinate(node) }
+  if (library === today) onTestFinished(() => node.stop())
+  return { node, shop: library.coordinate(node) }
 }
 
 async function rulesOf(node: Node): Promise<unknown> {
@@ -167,113 +164,63 @@ async function rulesOf(node: Node): Promise<unknown> {
   return (result as today.CoordinationResult).rules
 }
 
-it.each([
-  ['log', /version 300000000000000[12]/],
-  ['snapshot', /version 3000000000000001/],
-  ['database', /format 4.*upgrade rxraft/],
-])('after the second switch, 101af34 stops at the %s, and harms nothing', async (kind, refusal) => {
-  const path = temporaryPath()
-  const on = (release: typeof NEW) => start(release, path, kind === 'database', {})
-  const first = on(OLD)
-  await first.shop.queue('q').addOnce('kept', { once: 'x', delay: 3_600_000 })
-  await first.node.stop()
-
-  const { node } = on(NEW)
-  await eventually(async () => (await rulesOf(node)) === 3)
-  if (kind === 'snapshot') await lastValueFrom(node.snapshot())
-  await node.stop()
-
-  const rolledBack = on(OLD)
-  await eventually(() => rolledBack.status.error !== undefined)
-  expect(String(rolledBack.status.error)).toMatch(refusal)
-  await rolledBack.node.stop()
-
-  const again = on(NEW)
-  expect(await again.shop.queue('q').get(1)).toMatchObject({ value: 'kept', state: 'delayed' })
-  expect(again.status.values.at(-1)).toMatchObject({ machineVersion: kind === 'database' ? 1 : 0 })
-})
-
-it('servers of 101af34 apply the same beside new ones, can come back, and all switch with the last', async () => {
-  const [members, net] = [[...'abc'], network()]
-  const paths = members.map(temporaryPath)
-  const on = (release: typeof NEW, i: number) =>
-    start(release, paths[i]!, true, {
-      id: members[i],
-      members,
-      transport: net.join(members[i]!),
-      electionTimeout: [500, 1000],
-    })
-  const servers = members.map((_, i) => on(OLD, i))
-  const exercise = async (i: number, isNew: boolean) => {
-    const queue = servers[i]!.shop.queue('q')
-    const worker = record(queue.work(() => Promise.reject(new Error('planned'))))
-    const id = await queue.add(1, { delay: 5, attempts: 1, ...(isNew && { trace: 'a trace' }) })
-    await expect(queue.result(id)).rejects.toThrow('planned')
-    worker.stop()
-    await queue.retry(id)
-  }
-  for (const [release, i, rules] of [
-    [NEW, 0, 1],
-    [NEW, 1, 1],
-    [OLD, 0, 1],
-    [NEW, 2, 1],
-    [NEW, 0, 3],
-  ] as const) {
-    await servers[i]!.node.stop()
-    const { node } = (servers[i] = on(release, i))
-    await exercise(i, release === NEW)
-    await eventually(async () => (await rulesOf(node)) === rules)
-    expect(await firstValueFrom(node.verify())).toMatchObject({ isEqual: true })
-  }
-  expect(servers.map(({ status }) => [status.error, status.values.at(-1)!.difference])).toEqual(
-    members.map(() => [undefined, undefined]),
+describe.each(['0.2', '101af34', '620b42d'] as const)('coordination of %s', (release) => {
+  it.each(['log', 'snapshot', 'database'])(
+    'switches to the rules 3, and keeps the jobs of its %s',
+    async (kind) => {
+      const on = (library: Library, directory: string) =>
+        start(
+          library,
+          directory,
+          kind === 'database'
+            ? library.sqlite(join(directory, 'jobs.db'), {
+                ...library.sqliteCoordination,
+                driver: 'libsql',
+              })
+            : library.combine(library.coordination),
+        )
+      const { directory } = await frozen(
+        release,
+        `jobs-${kind}`,
+        async ({ library, directory }) => {
+          const { node, shop } = on(library, directory)
+          await shop.queue('q').add('kept', { once: 'x', delay: 1e12 })
+          if (kind === 'snapshot') await lastValueFrom(node.snapshot())
+          node.connect().unsubscribe()
+          await waitForDirectory(join(directory, 'log'))
+        },
+      )
+      const { node } = on(today, directory)
+      await eventually(async () => (await rulesOf(node)) === 3)
+      await node.stop()
+      const queue = on(today, directory).shop.queue('q')
+      expect(await queue.get({ once: 'x' })).toMatchObject({
+        id: 1,
+        value: 'kept',
+        state: 'delayed',
+      })
+    },
   )
-})
-
-it('beside a server of 0.3 the later calls are refused without an effect, and work once it is upgraded', async () => {
-  const [members, net] = [[...'ab'], network()]
-  const paths = members.map(temporaryPath)
-  const on = (release: typeof NEW, i: number) =>
-    start(release, paths[i]!, false, { id: members[i], members, transport: net.join(members[i]!) })
-  const [first, old] = [on(V03, 0), on(V03, 1)]
-  await eventually(async () => (await rulesOf(old.node)) === 2)
-  await first.node.stop()
-  const { node, shop } = on(NEW, 0)
-  const [queue, once] = [shop.queue('q'), 'x']
-  await queue.add('first', { once })
-  expect(await queue.get({ once })).toMatchObject({ value: 'first' })
-  const early = await shop.limit('l', { per: 3_600_000, max: 9 })
-  expect(early.resetAfter).toBe(3_600_000)
-
-  const hasty = today.coordinate(node, { timeout: 300 }).queue('q')
-  const isRefused = (call: () => Promise<unknown>) =>
-    eventually(async () => (await call().then(String, String)).includes('upgrade every member'))
-  await isRefused(() => hasty.add('second', { once, replace: true }))
-  await isRefused(() => hasty.remove({ once }))
-  expect(await queue.jobs('waiting')).toMatchObject([{ value: 'first' }])
-  expect(await firstValueFrom(node.verify())).toMatchObject({ isEqual: true })
-
-  await old.node.stop()
-  on(NEW, 1)
-  await queue.add('second', { once, replace: true })
-  expect(await queue.jobs('waiting')).toMatchObject([{ value: 'second' }])
-  expect([await queue.remove({ once }), await early.refund()]).toEqual([true, false])
 })
 
 const YEARLY = '0 3 1 7 *'
 
-/** Its command sets a schedule only with today's release, and has no version that would stop 0.5. */
-function applicationOf(release: typeof NEW, path: string, isDatabase: boolean) {
+/** Its command sets a schedule only with today's release. */
+function applicationOf(library: Library, path: string, isDatabase: boolean) {
   const watch = (context: object): void => {
-    if (release === NEW) today.setSchedule(context as engine.PartContext, 'q', 's', YEARLY, 1)
+    if (library === today) today.setSchedule(context as today.PartContext, 'q', 's', YEARLY, 1)
   }
   const app = isDatabase
-    ? database.sqlite(path, { migrations: [], apply: (_, __, context) => watch(context) })
-    : release.engine.defineMachine({
+    ? library.sqlite(path, {
+        driver: 'libsql',
+        migrations: [],
+        apply: (_, __, context) => watch(context),
+      })
+    : library.defineMachine({
         initial: 0,
         commands: { watch: (count, _, context) => [count + 1, watch(context)] },
       })
-  return release.engine.combine({ app: app as never, ...release.parts.coordination })
+  return library.combine({ app: app as never, ...library.coordination })
 }
 
 type Server = ReturnType<typeof start>
@@ -288,49 +235,47 @@ const FIRST_USES = {
   },
 }
 
-describe.each([
-  ['log', /a later rxraft.*upgrade rxraft/],
-  ['snapshot', /a later rxraft.*upgrade rxraft/],
-  ['database', /format 6.*upgrade rxraft/],
-])('back on the %s of an upgraded server, 0.5', (kind, refusal) => {
-  async function upgradeAnd(use: (server: Server) => Promise<unknown>) {
-    const path = temporaryPath()
-    const on = (release: typeof NEW) =>
-      start(release, path, false, { machine: applicationOf(release, path, kind === 'database') })
-    const first = on(V05)
-    await first.shop.queue('q').add('kept')
-    await eventually(async () => (await rulesOf(first.node)) === 3)
-    await first.node.stop()
+describe.each(['log', 'snapshot', 'database'])('the %s of a server that 0.5 began', (kind) => {
+  const on = (library: Library, directory: string) =>
+    start(
+      library,
+      directory,
+      applicationOf(library, join(directory, 'app.db'), kind === 'database'),
+    )
 
-    const upgraded = on(NEW)
+  /** Resolves with the server after a restart. */
+  async function upgradeAnd(use: (server: Server) => Promise<unknown>) {
+    const name = kind === 'database' ? 'jobs-database' : 'jobs-log'
+    const { directory } = await frozen('0.5', name, async ({ library, directory }) => {
+      const { node, shop } = on(library, directory)
+      await shop.queue('q').add('kept')
+      await eventually(async () => (await rulesOf(node)) === 3)
+      await node.stop()
+    })
+    const upgraded = on(today, directory)
     await upgraded.shop.queue('q').add('later')
     await use(upgraded)
     if (kind === 'snapshot') await lastValueFrom(upgraded.node.snapshot())
     await upgraded.node.stop()
-    return on
+    const again = on(today, directory)
+    expect(await again.shop.queue('q').jobs('waiting')).toMatchObject([
+      { value: 'kept' },
+      { value: 'later' },
+    ])
+    return again
   }
-  const JOBS = [{ value: 'kept' }, { value: 'later' }]
 
-  it('runs if schedules were only read', async () => {
-    const on = await upgradeAnd(({ shop }) =>
+  it('keeps its level if schedules were only read', async () => {
+    const { node } = await upgradeAnd(({ shop }) =>
       Promise.all([shop.queue('q').schedules(), shop.queue('q').getSchedule('s')]),
     )
-    const { node, shop } = on(V05)
-    expect(await shop.queue('q').jobs('waiting')).toMatchObject(JOBS)
-    expect(await rulesOf(node)).toBe(3)
+    expect([await rulesOf(node), node.tools.level()]).toEqual([3, 4])
   })
 
-  it.each(Object.entries(FIRST_USES))('stops after %s, and harms nothing', async (name, use) => {
-    const on = await upgradeAnd(use)
-    const rolledBack = on(V05)
-    await expect(rulesOf(rolledBack.node)).rejects.toThrow()
-    await eventually(() => rolledBack.status.error !== undefined)
-    expect(String(rolledBack.status.error)).toMatch(refusal)
-    await rolledBack.node.stop()
-
-    const queue = on(NEW).shop.queue('q')
-    expect(await queue.jobs('waiting')).toMatchObject(JOBS)
-    expect(await queue.counts()).toMatchObject(
+  it.each(Object.entries(FIRST_USES))('has level 5 after %s', async (name, use) => {
+    const { node, shop } = await upgradeAnd(use)
+    expect(node.tools.level()).toBe(5)
+    expect(await shop.queue('q').counts()).toMatchObject(
       name === 'setMaxRunning' ? { maxRunning: 1 } : { schedules: 1 },
     )
   })

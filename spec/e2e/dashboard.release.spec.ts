@@ -34,24 +34,20 @@ const put = async ({ http }: Server, key: string, init: RequestInit = {}): Promi
 describe.skipIf(lacksBrowser)('the dashboard', () => {
   const open = useBrowser()
 
-  it('counts clients and refusals, also beside a server of 0.6', async () => {
+  it('counts clients and refusals, also beside a server of 0.9', async () => {
     const servers = await createServers()
     const a = servers.start('a', { args })
-    servers.start('c', { args, program: await released('kv/cli.ts', '0.6') })
-    // Two new servers would begin at a level that 0.6 lacks.
-    await servers.leader()
+    servers.start('c', { args, program: await released('kv/cli.ts') })
     const b = servers.start('b', { args })
     await servers.leader()
     const clients = [a, b].map(({ http }) => connect({ servers: [`${http}/clients`] }))
     const stranger = connect({ servers: [`${a.http}/clients`], cluster: 'bank' })
     onTestFinished(() => [...clients, stranger].forEach((it) => it.close()))
     const page = await open(`${b.http}/ui/`)
-    await shows(page, 'at least 2 client connections')
-    await shows(page, /^at least \d+ refused connection/)
+    await shows(page, /^2 client connections$/)
+    await shows(page, /^\d+ refused connection/)
     await openRow(page, 'a')
     await shows(page, /^login: \d+$/)
-    await servers.stop('c', 'SIGKILL')
-    await shows(page, /^2 client connections$/)
   })
 
   it('follows a cluster through failing disks and the loss of each server, its own first', async () => {
@@ -99,7 +95,7 @@ describe.skipIf(lacksBrowser)('the dashboard', () => {
     await page.locator('[aria-live=assertive]:not(:empty)').waitFor()
   })
 
-  it('shows servers of the first release, and who failed before anybody looked', async () => {
+  it('shows servers of 0.9, and who failed before anybody looked', async () => {
     const servers = await createServers()
     const old = await released('kv/cli.ts')
     const a = servers.start('a', { args })
@@ -108,7 +104,7 @@ describe.skipIf(lacksBrowser)('the dashboard', () => {
     const page = await open(`${a.http}/ui`)
     await headline(page, HEALTHY)
     await page.getByLabel('Details of b').click()
-    await shows(page, '0.1.0')
+    await shows(page, '0.9.0')
     await page.goto('about:blank')
     await servers.stop('b', 'SIGKILL')
     await page.goto(`${a.http}/ui`)

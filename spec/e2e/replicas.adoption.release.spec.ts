@@ -1,12 +1,12 @@
 import { join } from 'node:path'
-import { fileURLToPath, pathToFileURL } from 'node:url'
 import { filter, firstValueFrom } from 'rxjs'
-import { combine, restoreCluster } from 'rxraft'
+import { raft, combine, restoreCluster } from 'rxraft'
 import { coordinate, coordination } from 'rxraft/coordination'
 import { sqlite } from 'rxraft/machine/sqlite'
 import { replica } from 'rxraft/replica'
 import { file, recoverCluster } from 'rxraft/storage/file'
 import { expect, it, onTestFinished } from 'vitest'
+import { tcp } from 'rxraft/transport/tcp'
 import { authority } from '../adapters/transport/certificates.ts'
 import {
   counter as machine,
@@ -16,18 +16,20 @@ import {
   secret,
   withVoters,
 } from '../extensions/replica/support.ts'
-import type * as library from './library.ts'
-import { released } from '../../tools/rig/released.ts'
+import { frozen } from '../support/frozen.ts'
+import { runOld } from '../support/oldClusters.ts'
 
 it('a cluster of 0.2 becomes replicas one server at a time, with its ids and data, and then heals', async () => {
-  const bundle = await released(fileURLToPath(new URL('library.ts', import.meta.url)), '0.2')
-  const old = (await import(pathToFileURL(bundle).href)) as typeof library
-  const [all, members, cluster] = [await places(3), ['a', 'b', 'c'], 'shop']
+  const [members, cluster] = [['a', 'b', 'c'], 'shop']
+  const { directory } = await frozen('0.2', 'counter', (old) =>
+    runOld(old, 'abc', { machine, cluster }, (a) => a.apply(0)),
+  )
+  const all = (await places(3)).map((it, i) => ({ ...it, directory: join(directory, members[i]!) }))
   const peers = Object.fromEntries(members.map((id, i) => [id, all[i]!.listen]))
   const servers = members.map((id, i) => {
-    const storage = old.file(all[i]!.directory, { ...all[i]!.file, cluster })
-    const transport = old.tcp({ id, cluster, secret, peers, listen: peers[id]! })
-    const node = old.raft({
+    const storage = file(all[i]!.directory, { ...all[i]!.file, cluster })
+    const transport = tcp({ id, cluster, secret, peers, listen: peers[id]! })
+    const node = raft({
       id,
       members,
       machine,

@@ -1,12 +1,13 @@
-import { rmSync } from 'node:fs'
+import { cpSync, rmSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import { dnsServer } from '../../tools/rig/replicas/dnsServer.ts'
 import type { Membership } from '../../kv/serve/membership/removal.ts'
 import { rxraft } from '../kv/rxraft.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
 import { get, put } from './clients.ts'
-import { released } from '../../tools/rig/released.ts'
 import { Servers, statusOf, whenReady, type Server } from './servers.ts'
+import { frozen } from '../support/frozen.ts'
+import { writeStore } from '../../tools/freeze/store.ts'
 
 async function create(others: readonly string[] = []): Promise<Servers> {
   const servers = await Servers.create(others)
@@ -82,22 +83,27 @@ test('servers with --discover say why they wait, form a cluster, and keep it who
   expect(tooMany.err).toContain('from 1 to 15')
 })
 
-test('servers of 0.1 and 0.2 become replicas one at a time, with their ids and data', async () => {
-  const servers = await create()
-  const [first, second] = [await released('kv/cli.ts', '0.1'), await released('kv/cli.ts', '0.2')]
-  const all = servers.ids.map((id) => servers.start(id, { program: id === 'a' ? first : second }))
-  await servers.leader()
-  await eventually(() => put(all[0]!, 'x', 'old'))
+test.each(['0.1', '0.2'] as const)(
+  'the servers of a store of %s become replicas one at a time, with their ids and data',
+  async (release) => {
+    const { directory } = await frozen(release, 'store-abc', (old) => writeStore(old, 'abc'))
+    const servers = await create()
+    cpSync(directory, servers.data, { recursive: true })
+    // The first start of `a` is that of a replica.
+    const all = [...'bc'].map((id) => servers.start(id))
+    await eventually(() => put(all[0]!, 'x', 'old'))
 
-  const discover = servers.ids.map((id) => `127.0.0.1:${portOf(servers, id)}`).join()
-  const args = ['--discover', discover, '--bootstrap', 'false']
-  for (const id of servers.ids) {
-    await servers.stop(id, 'SIGTERM')
-    const server = servers.start(id, { founders: [], args })
-    await whenReady(server)
-    expect(await idOf(server)).toBe(id)
-    for (const each of servers.running.values()) await eventually(() => put(each, id, id))
-    await expect.poll(() => get(server, 'x')).toBe('old')
-  }
-  await whenVoters([...servers.running.values()])
-})
+    const discover = servers.ids.map((id) => `127.0.0.1:${portOf(servers, id)}`).join()
+    const args = ['--discover', discover, '--bootstrap', 'false']
+    for (const id of servers.ids) {
+      if (id !== 'a') await servers.stop(id, 'SIGTERM')
+      const server = servers.start(id, { founders: [], args })
+      await whenReady(server)
+      expect(await idOf(server)).toBe(id)
+      for (const each of servers.running.values()) await eventually(() => put(each, id, id))
+      await expect.poll(() => get(server, 'x')).toBe('old')
+      expect(await get(server, 'seats/5')).toBe('changed')
+    }
+    await whenVoters([...servers.running.values()])
+  },
+)

@@ -1,4 +1,4 @@
-import { execFileSync, spawnSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { chownSync, lstatSync, mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect } from 'rxraft/client'
@@ -10,8 +10,9 @@ import { rxraft } from '../kv/rxraft.ts'
 import { ask } from '../kv/support.ts'
 import { duringTest } from '../support/duringTest.ts'
 import { get } from './clients.ts'
-import { released } from '../../tools/rig/released.ts'
 import { cli, Servers, whenReady } from './servers.ts'
+import { frozen } from '../support/frozen.ts'
+import { writeStore } from '../../tools/freeze/store.ts'
 
 let servers: Servers
 let file: string
@@ -78,24 +79,18 @@ test('a client that stays connected sees the restored state, and no restore uses
   await addLater()
 })
 
-test('a backup of version 0.2 becomes three servers with their usual settings, whose backups 0.2 reads', async () => {
-  const program = await released('kv/cli.ts', '0.2')
-  const old = await startAlone({ program })
-  await ask(old.http, '/kv/greeting', { method: 'PUT', body: 'hello' })
-  await run('backup', file, '--servers', old.http)
-  await loseDisk()
+test('a backup of version 0.2 becomes three servers with their usual settings', async () => {
+  file = join((await frozen('0.2', 'store', writeStore)).directory, 'backup')
   const together = ['--members', 'a,b,c', '--at', new Date().toISOString()]
   for (const id of servers.ids)
     await run('restore', file, '--data', join(servers.data, id), '--id', id, ...together)
   servers.startAll()
-  const leader = await servers.leader()
+  await servers.leader()
   for (const server of servers.running.values()) {
     await whenReady(server)
-    expect(await get(server, 'greeting')).toBe('hello')
+    expect(await get(server, 'seats/5')).toBe('changed')
     await run('put', server.id, 'new', '--servers', server.http)
   }
-  const output = execFileSync(process.execPath, [program, 'backup', file, '--servers', leader.http])
-  expect(String(output)).toContain('4 keys')
 })
 
 test.runIf(process.platform === 'linux')(

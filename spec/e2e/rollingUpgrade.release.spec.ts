@@ -1,4 +1,3 @@
-import { pathToFileURL } from 'node:url'
 import { firstValueFrom } from 'rxjs'
 import { expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../../tools/rig/ports.ts'
@@ -7,7 +6,7 @@ import { request } from '../../cli/cliClient.ts'
 import { jsonIn } from '../../extensions/admin/httpClient/httpRequest.ts'
 import { exported, rxraft } from '../kv/rxraft.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
-import { released, type Release } from '../../tools/rig/released.ts'
+import { importReleased, released } from '../../tools/rig/released.ts'
 import { Servers, statusOf, whenReady, DEFAULT_TIMEOUT } from './servers.ts'
 
 /** Creates a key, and resolves with its version. A write that was applied twice fails its condition. */
@@ -21,9 +20,8 @@ const overHttp =
     return jsonIn<{ index: number }>(await request(put, { servers, retryFor: 30_000 })).index
   }
 
-async function withReleasedClient(release: Release, servers: readonly string[]): Promise<Create> {
-  const { href } = pathToFileURL(await released('kv/connect.ts', release))
-  const store = ((await import(href)) as { connect: typeof connect }).connect({
+async function withReleasedClient(servers: readonly string[]): Promise<Create> {
+  const store = (await importReleased<{ connect: typeof connect }>('kv/connect.ts')).connect({
     servers,
     timeout: 30_000,
   })
@@ -57,40 +55,36 @@ function startLoad(clients: readonly Create[]) {
   return { versions, failures, whenAllWrote, stop }
 }
 
-test.each(['0.1', '0.2', '0.7', '0.8'] as const)(
-  'no write with retries fails while three servers of version %s are upgraded one by one',
-  async (release) => {
-    const program = await released('kv/cli.ts', release)
-    const servers = await Servers.create()
-    onTestFinished(() => servers.close())
-    const ports = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
-    const argsOf = (id: string) => [DEFAULT_TIMEOUT, '--clients', ports['abc'.indexOf(id)]!]
-    const urls = servers.ids.map((id) => servers.start(id, { program, args: argsOf(id) }).http)
-    const leader = await servers.leader()
-    const backup = await rxraft('backup', '-', '--servers', leader.http)
-    if (release === '0.1') expect(backup.err).toContain("use 'rxraft export'")
-    else expect(backup.code, backup.err).toBe(0)
-    const old = await withReleasedClient(release, ports)
-    const load = startLoad(urls.flatMap((url) => [overHttp([url, ...urls]), old, old]))
+test('no write with retries fails while three servers of 0.9 are upgraded one by one', async () => {
+  const program = await released('kv/cli.ts')
+  const servers = await Servers.create()
+  onTestFinished(() => servers.close())
+  const ports = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
+  const argsOf = (id: string) => [DEFAULT_TIMEOUT, '--clients', ports['abc'.indexOf(id)]!]
+  const urls = servers.ids.map((id) => servers.start(id, { program, args: argsOf(id) }).http)
+  const leader = await servers.leader()
+  const backup = await rxraft('backup', '-', '--servers', leader.http)
+  expect(backup.code, backup.err).toBe(0)
+  const old = await withReleasedClient(ports)
+  const load = startLoad(urls.flatMap((url) => [overHttp([url, ...urls]), old, old]))
 
-    // The leader goes first, which is the worse order: both versions may have to lead the other.
-    for (const id of new Set([leader.id, ...servers.ids])) {
-      await load.whenAllWrote()
-      expect(await servers.stop(id, 'SIGTERM')).toMatchObject({ code: 0 })
-      await load.whenAllWrote()
-      await whenReady(servers.start(id, { args: [...argsOf(id), '--existing'] }))
-    }
+  // The leader goes first, which is the worse order: both versions may have to lead the other.
+  for (const id of new Set([leader.id, ...servers.ids])) {
     await load.whenAllWrote()
-    await load.stop()
+    expect(await servers.stop(id, 'SIGTERM')).toMatchObject({ code: 0 })
+    await load.whenAllWrote()
+    await whenReady(servers.start(id, { args: [...argsOf(id), '--existing'] }))
+  }
+  await load.whenAllWrote()
+  await load.stop()
 
-    expect(load.failures).toEqual([])
-    const last = [...load.versions.values()].reduce((a, b) => Math.max(a, b))
-    const expected = [...load.versions.keys()]
-      .sort()
-      .map((key) => ({ key, value: key, encoding: 'utf8', version: load.versions.get(key) }))
-    for (const server of servers.running.values()) {
-      await eventually(async () => (await statusOf(server))!.appliedIndex >= last)
-      expect(await exported(server.http, '--stale')).toEqual(expected)
-    }
-  },
-)
+  expect(load.failures).toEqual([])
+  const last = [...load.versions.values()].reduce((a, b) => Math.max(a, b))
+  const expected = [...load.versions.keys()]
+    .sort()
+    .map((key) => ({ key, value: key, encoding: 'utf8', version: load.versions.get(key) }))
+  for (const server of servers.running.values()) {
+    await eventually(async () => (await statusOf(server))!.appliedIndex >= last)
+    expect(await exported(server.http, '--stale')).toEqual(expected)
+  }
+})

@@ -1,23 +1,44 @@
 import { lastValueFrom } from 'rxjs'
 import { expect, it } from 'vitest'
-import { startAll, threeServers, type Release } from '../adapters/machine/servers.ts'
-import { oldLibrary } from './oldSqlite.ts'
+import { network } from 'rxraft/transport/memory'
+import { startAll, type Release } from '../adapters/machine/servers.ts'
+import { DiskServer } from './frozenServer.ts'
+import { frozen } from '../support/frozen.ts'
+import type { Library } from '../../tools/rig/released.ts'
 
 const release: Release = {
   apply: (db, _, { now }) => db.run('insert into t (v) values (?)', now ?? 0),
   settings: { now: () => 5 },
 }
 
-it('a cluster of 0.2 gets the time only at its seal, where a server of 0.2 stops with whole data', async () => {
-  const old = { ...release, library: await oldLibrary('0.2') }
-  const servers = threeServers('libsql')
+function serversIn(directory: string, library?: Library) {
+  const net = network()
+  const make = (id: string) => new DiskServer(directory, library, id, [...'abc'], net)
+  return [make('a'), make('b'), make('c')] as const
+}
+
+/** The database of `c` ends earlier than the others, so it begins its sums at another entry. */
+async function serversOf02() {
+  const { directory } = await frozen('0.2', 'sqlite-abc', async ({ directory, library }) => {
+    const servers = serversIn(directory, library)
+    const [a, b, c] = servers
+    await startAll(servers, release)
+    await a.node.apply('')
+    await c.select()
+    await c.stop()
+    await a.node.apply('')
+    await b.select()
+    await Promise.all([a.stop(), b.stop()])
+  })
+  const servers = serversIn(directory)
+  await startAll(servers, release)
+  return servers
+}
+
+it('a cluster of 0.2 gets the time only at its seal', async () => {
+  const servers = await serversOf02()
   const [a, b, c] = servers
-  await startAll(servers, old)
-  await a.node.apply('')
-  for (const server of [a, b, c]) {
-    await server.start(release)
-    await server.node.apply('')
-  }
+  for (const server of servers) await server.node.apply('')
   // All hear of each other's version, so either can seal while c is down.
   for (const server of [a, b])
     await server.until(({ versions }) => Object.keys(versions).length === 3)
@@ -25,13 +46,9 @@ it('a cluster of 0.2 gets the time only at its seal, where a server of 0.2 stops
   expect(seal!.corrections.map(({ name }) => name)).toEqual(
     expect.arrayContaining(['sql-clock', 'libsql-calls']),
   )
-  await c.start(old)
-  await c.node.apply('')
   await c.stop()
   await lastValueFrom(a.node.seal())
   await a.node.apply('')
-  await c.start(old)
-  expect(await c.failure).toMatchObject({ code: 'unknown-version' })
   await c.start(release)
   for (const server of servers)
     expect(await server.select()).toEqual([0, 0, 0, 0, 0, 5].map((v) => ({ v })))
@@ -40,25 +57,9 @@ it('a cluster of 0.2 gets the time only at its seal, where a server of 0.2 stops
     expect(await server.until(() => true)).toMatchObject({ difference: undefined })
 })
 
-it('a server of 0.2 applies nothing of a new cluster', async () => {
-  const [a, b, c] = threeServers('libsql')
-  await startAll([a, b], release)
-  await a.node.apply('')
-  await c.start({ ...release, library: await oldLibrary('0.2') })
-  expect(await c.failure).toMatchObject({ code: 'unknown-version', index: 1 })
-  await c.start(release)
-  expect(await c.select()).toEqual([{ v: 5 }])
-})
-
 it('a database from 0.2 that goes wrong while it catches up stops, and keeps its rows', async () => {
-  const servers = threeServers('libsql')
-  const [a, b, c] = servers
-  await startAll(servers, { ...release, library: await oldLibrary('0.2') })
-  // So each database begins its sums at another entry.
-  for (const server of [c, b, a]) {
-    await server.node.apply('')
-    await server.start(release)
-  }
+  const [a, , c] = await serversOf02()
+  await c.select()
   await lastValueFrom(a.node.seal())
   await c.stop()
   await a.node.apply('')

@@ -6,7 +6,7 @@ import { cli, Servers } from './servers.ts'
 
 describe.each([
   ['this version', () => Promise.resolve(cli)],
-  ['the first release', () => released('kv/cli.ts')],
+  ['0.9', () => released('kv/cli.ts')],
 ])('status and top, with servers of %s', (_, build) => {
   it('follow a cluster from health to outage, given the address of one server', async () => {
     const program = await build()
@@ -35,7 +35,7 @@ describe.each([
       spareServers: 0,
     })
 
-    // Scripts of the first release read one line for each server, and exit code 0.
+    // Scripts read one line for each server, and exit code 0.
     const { code, out, err } = await run('status')
     expect(code).toBe(0)
     expect(out).toMatch(/^http\S+ {2}a \w+ in term .*\n$/)

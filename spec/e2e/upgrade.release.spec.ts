@@ -1,23 +1,18 @@
-import { existsSync, readFileSync } from 'node:fs'
+import { cpSync, existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest'
-import { put, Writer, type Acknowledged } from './clients.ts'
-import { released } from '../../tools/rig/released.ts'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { Writer, type Acknowledged } from './clients.ts'
 import { Servers, type Server, whenApplied } from './servers.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
+import { frozen } from '../support/frozen.ts'
+import { writeStore } from '../../tools/freeze/store.ts'
 
-let program: string
 let servers: Servers
-let others: Servers
 
-beforeAll(async () => {
-  program = await released('kv/cli.ts')
-})
 beforeEach(async () => {
   servers = await Servers.create()
-  others = await Servers.create()
 })
-afterEach(() => Promise.all([servers.close(), others.close()]))
+afterEach(() => servers.close())
 
 interface Item {
   readonly key: string
@@ -59,52 +54,50 @@ function confirmedIn(directory: string): string | undefined {
   return confirmed ? identity : undefined
 }
 
-test('a cluster of the first release is upgraded under load, server by server', async () => {
-  // Start another cluster with the same name and the same server ids.
-  for (const id of ['b', 'c']) others.start(id, { program })
-  for (const id of servers.ids) servers.start(id, { program })
+test('a cluster of the first release gets an identity under load, and then refuses a stranger', async () => {
+  const storeOf = (name: string) => frozen('0.1', name, (old) => writeStore(old, 'abc'))
+  // The other cluster has the same name and the same server ids.
+  const [own, other] = [await storeOf('store-abc'), await storeOf('other-store-abc')]
+  cpSync(own.directory, servers.data, { recursive: true })
+  for (const id of 'ab') servers.start(id)
   await servers.leader()
   const writers = ['x', 'y'].map((name) => new Writer(name, servers.running))
   const acknowledged = (): Acknowledged[] => writers.flatMap((writer) => writer.acknowledged)
 
   const identities = (): unknown[] => servers.ids.map((id) => confirmedIn(join(servers.data, id)))
 
-  /** Stops a server, starts it with another version, and waits until it has caught up. */
-  const restart = async (id: string, signal: NodeJS.Signals, options = {}): Promise<void> => {
+  /** Stops a server, starts it again, and waits until it has caught up. */
+  const restart = async (id: string, signal: NodeJS.Signals): Promise<void> => {
     await servers.stop(id, signal)
     const before = acknowledged().length
     await eventually(() => acknowledged().length > before + 50 || undefined, `writes without ${id}`)
     const last = acknowledged().at(-1)!.index
-    await whenApplied(servers.start(id, options), last)
+    await whenApplied(servers.start(id), last)
   }
 
   await eventually(() => acknowledged().length > 200 || undefined, 'writes')
-  await restart('a', 'SIGTERM')
-  await restart('b', 'SIGKILL')
-  await restart('b', 'SIGTERM', { program })
-  await restart('b', 'SIGTERM')
-  // Until all servers are upgraded, the cluster has no identity.
-  expect(identities()).toEqual([undefined, undefined, undefined])
-  await restart('c', 'SIGKILL')
+  servers.start('c')
 
   await eventually(
     () => (identities().includes(undefined) ? undefined : true),
     'a confirmed identity in each directory',
   )
   expect(new Set(identities()).size).toBe(1)
-  await restart('a', 'SIGTERM', { program })
   await restart('a', 'SIGKILL')
   expect(new Set(identities()).size).toBe(1)
 
   await servers.stop('c', 'SIGTERM')
-  expect(await put(await others.leader(), 'other', 'cluster')).toBeDefined()
-  await others.stop('c', 'SIGTERM')
-  const stranger = servers.start('c', { data: join(others.data, 'c') })
+  const stranger = servers.start('c', { data: join(other.directory, 'c') })
   expect(await stranger.exited).toMatchObject({ code: 1 })
   expect(stranger.output()).toContain('belongs to a cluster without an identity')
   expect(stranger.output()).toContain('Give c its own directory')
   servers.start('c')
 
   await Promise.all(writers.map((writer) => writer.stop()))
-  for (const server of servers.running.values()) await expectAll(server, acknowledged())
+  for (const server of servers.running.values()) {
+    await expectAll(server, acknowledged())
+    expect(
+      [...(await contentsOf(server)).values()].filter(({ key }) => /^(seats|bytes)/.test(key)),
+    ).toMatchObject(own.value)
+  }
 })

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import { copyFileSync, mkdirSync, symlinkSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -12,20 +13,13 @@ import { SHOW_ERRORS, startNode } from '../../tools/rig/child.ts'
 import { forTest } from '../support/forTest.ts'
 import type { Settings } from './busyReplica.ts'
 import { released } from '../../tools/rig/released.ts'
+import { frozen } from '../support/frozen.ts'
 
-const PROGRAMS = {
-  '620b42d': 'busyReplicaOf03.ts',
-  '0.4': 'busyReplicaOf04.ts',
-  '0.6': 'busyReplicaOf04.ts',
-  '0.7': 'busyReplicaOf04.ts',
-  '0.8': 'busyReplicaOf04.ts',
-}
-type Release = keyof typeof PROGRAMS
+const source = fileURLToPath(new URL('busyReplica.ts', import.meta.url))
 
 /** Writes the same program twice: bundled with a release, and on the built package. */
-async function install(root: string, from: Release): Promise<void> {
-  const source = fileURLToPath(new URL(PROGRAMS[from], import.meta.url))
-  copyFileSync(await released(source, from), join(root, 'old.mjs'))
+async function install(root: string, bundle: string): Promise<void> {
+  copyFileSync(bundle, join(root, 'old.mjs'))
   await build({
     entryPoints: [source],
     outfile: join(root, 'new.mjs'),
@@ -39,15 +33,16 @@ async function install(root: string, from: Release): Promise<void> {
   symlinkSync(resolve('node_modules/libsql'), join(root, 'node_modules/libsql'), 'junction')
 }
 
-async function shop(kind: Settings['kind'], from: Release) {
+async function shop(kind: Settings['kind'], bundle: string, data = newDirectory()) {
   const root = newDirectory()
-  await install(root, from)
+  await install(root, bundle)
   const discover = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
   const told = new Map<string, unknown[]>()
   const all = (what: string): unknown[] => told.get(what) ?? told.set(what, []).get(what)!
 
   function start(i: number, release: 'old' | 'new') {
-    const [name, directory] = [`${release}${i}`, join(root, String(i))]
+    // The names of orders must not repeat, also across fixtures.
+    const [name, directory] = [`${release}${i}-${randomUUID().slice(0, 8)}`, join(data, String(i))]
     const place = { directory, discover, listen: discover[i]! }
     const settings: Settings = { kind, name, level: LATEST_LEVEL, ...place }
     const program = [join(root, `${release}.mjs`), JSON.stringify(settings)]
@@ -62,13 +57,13 @@ async function shop(kind: Settings['kind'], from: Release) {
         const goal = all(`${name} taken`).length + count
         return eventually(() => all(`${name} taken`).length >= goal, `orders on ${name}`)
       },
-      ask(what: 'close' | 'list' | 'verify' | 'seal') {
+      ask(what: 'close' | 'list' | 'verify' | 'seal' | 'level') {
         const { length } = all(`${name} ${what}`)
         child.process.stdin!.write(`${what}\n`)
         return eventually(() => all(`${name} ${what}`)[length], `${name} to ${what}`)
       },
-      async leave(): Promise<unknown> {
-        child.process.stdin!.write('leave\n')
+      async end(how: 'leave' | 'stop'): Promise<unknown> {
+        child.process.stdin!.write(`${how}\n`)
         return (await child.exited).code
       },
     }
@@ -99,38 +94,32 @@ async function expectAllOrders({ all }: Shop, replicas: readonly Replica[]): Pro
   expect(all('mailed')).toHaveLength(orders.length)
 }
 
-it.each(['reducer', 'SQLite'] as const)(
-  'replicas of 620b42d with jobs and a consumer upgrade one at a time, under load: %s',
-  async (kind) => {
-    const running = await shop(kind, '620b42d')
-    const replicas = [0, 1, 2].map((i) => running.start(i, 'old'))
-    const eachTakesOrders = () => Promise.all(replicas.map((replica) => replica.takes(40)))
-    await eachTakesOrders()
-    for (const i of replicas.keys()) {
-      expect(await replicas[i]!.leave()).toBe(0)
-      replicas[i] = running.start(i, 'new')
-      await eachTakesOrders()
-    }
-    await expectAllOrders(running, replicas)
-  },
-)
-
 /** The default of `fingerprintEntries`. */
 const FINGERPRINT_ENTRIES = 1_024
 
+/** Three stopped replicas of 0.7, with what they have told. */
+const frozenShop = (kind: Settings['kind']) =>
+  frozen('0.7', `replicas-${kind}`, async ({ directory, bundle }) => {
+    const running = await shop(kind, await bundle(source), directory)
+    const replicas = [0, 1, 2].map((i) => running.start(i, 'old'))
+    await Promise.all(replicas.map((replica) => replica.takes(20)))
+    await expectAllOrders(running, replicas)
+    await Promise.all(replicas.map((replica) => replica.end('stop')))
+    return running.all('taken')
+  })
+
 it.each([
-  ['0.4', 'table'],
-  ['0.4', 'SQLite'],
-  ['0.6', 'table'],
-  ['0.6', 'SQLite'],
+  ['0.9', 'table'],
+  ['0.9', 'SQLite'],
   ['0.7', 'table'],
   ['0.7', 'SQLite'],
-  ['0.8', 'table'],
-  ['0.8', 'SQLite'],
 ] as const)(
-  'replicas of %s with jobs and a consumer upgrade under load, past two fingerprints at each step: %s',
-  async (release, kind) => {
-    const running = await shop(kind, release)
+  'replicas with jobs and a consumer that %s began go from 0.9 to this release and back under load, past two fingerprints at each step: %s',
+  async (first, kind) => {
+    const begun = first === '0.7' ? await frozenShop(kind) : undefined
+    const running = await shop(kind, await released(source), begun?.directory)
+    for (const what of ['taken', 'mailed', 'booked'])
+      running.all(what).push(...(begun?.value ?? []))
     const replicas = [0, 1, 2].map((i) => running.start(i, 'old'))
     const consumed = () => (running.all('index').at(-1) as number | undefined) ?? 0
     async function expectEqualUnderLoad(): Promise<void> {
@@ -141,11 +130,17 @@ it.each([
         expect(await replica.ask('verify')).toMatchObject({ isEqual: true })
     }
     await expectEqualUnderLoad()
-    for (const i of replicas.keys()) {
-      expect(await replicas[i]!.leave()).toBe(0)
-      replicas[i] = running.start(i, 'new')
-      await expectEqualUnderLoad()
+    async function deploy(release: 'old' | 'new', places = [0, 1, 2]): Promise<void> {
+      for (const i of places) {
+        expect(await replicas[i]!.end('leave')).toBe(0)
+        replicas[i] = running.start(i, release)
+        await expectEqualUnderLoad()
+      }
     }
+    await deploy('new')
+    await deploy('old')
+    await deploy('new', [0])
+    expect(await replicas[0]!.ask('level')).toBe(first === '0.7' ? 6 : 7)
     await replicas[0]!.ask('seal')
     await expectEqualUnderLoad()
     await expectAllOrders(running, replicas)

@@ -14,9 +14,7 @@ const machine = { initial: '', apply: (_: string, text: string) => [text, 0] as 
 const textOf = (bytes: number): string =>
   Array.from({ length: bytes / 8 }, (_, i) => String(i).padStart(8)).join('')
 
-interface Server extends Partial<RaftOptions<string, string, number>> {
-  readonly raft?: typeof raft
-}
+interface Server extends Partial<RaftOptions<string, string, number>> {}
 
 export interface Transfer {
   readonly chunks?: number
@@ -59,11 +57,10 @@ export function transferSnapshot(transfer: Transfer) {
     scheduler: clock,
     link: (from) => (from === 'a' ? pipe(counted, link(clock), hop()) : hop()),
   })
-  const start = (id: string, { raft: create = raft, ...options }: Server) => {
-    const node = create({
+  const start = (id: string, options: Server) => {
+    const node = raft({
       ...{ id, machine, storage: thriftyStorage(), transport: net.join(id), random: seeded(1) },
       ...{ scheduler: clock, turnScheduler: clock, log: false as const },
-      ...(create === raft && { shortcuts: true }),
       ...options,
     })
     const running = node.connect()

@@ -20,7 +20,7 @@ export const USAGE = `npm run bench -- [SUITE…] [options]
   --seconds S     duration of each measurement (default 2)
   --warmup S      warm-up before the measurements of each run (default 5)
   --outstanding N[,N…]  loads: numbers of commands in flight (default 1,16,256,4096)
-  --beside NAME[,NAME…]  what \`writes\` compares with: ${RIVALS.join(', ')} (default: all but 0.5)
+  --beside NAME[,NAME…]  what \`writes\` compares with: ${RIVALS.join(', ')} (default: all)
   --clients N[,N…]  numbers of clients of \`client\` (default 1,16,64,256,1000)
   --bytes N[,N…]  sizes of the values that these clients write (default 64,4096)
   --megabytes N[,N…]  sizes of the large databases of \`machine\` (default 100,2000)
@@ -85,7 +85,7 @@ export function parse(args: string[]): Options | undefined {
     seconds: positiveNumber('--seconds', values.seconds, values.quick ? 0.3 : 2),
     warmup: positiveNumber('--warmup', values.warmup, values.quick ? 0.5 : 5),
     outstanding: wholeNumbers('--outstanding', values.outstanding),
-    beside: (values.beside ?? (values.quick ? '0.7' : '0.6,0.7,etcd,replica,thread'))
+    beside: (values.beside ?? (values.quick ? RIVALS[0] : RIVALS.join()))
       .split(',')
       .map(rivalNamed),
     clients: wholeNumbers(

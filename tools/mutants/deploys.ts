@@ -3,7 +3,6 @@ import type { Mutant } from './mutant.ts'
 const CHECK = { spec: 'spec/node/machines/starts/check.spec.ts' }
 const FORMS = { spec: 'spec/node/machines/starts/forms.spec.ts' }
 const DATABASES = { spec: 'spec/node/machines/starts/databases.spec.ts' }
-const OF_04 = { spec: 'spec/compatibility/fingerprintsOf04.slow.spec.ts' }
 const COMMENTS = { spec: 'spec/e2e/sqlite.comments.release.spec.ts' }
 
 /** Defects in the rules by which a deploy works, or stops at its first server. */
@@ -269,24 +268,6 @@ export const deploys: readonly Mutant[] = [
     replace:
       'if (own.components && other.components) {\nif (own.value !== other.value) return [own.value, other.value]',
     setting: CHECK,
-  },
-  {
-    name: 'old-values-ignored',
-    known: [],
-    defect: 'The fingerprints of release 0.4 are not compared.',
-    file: 'lib/protocol/comparison/fingerprints.ts',
-    find: "allows(level, 'namedComponents') && ",
-    replace: '',
-    setting: OF_04,
-  },
-  {
-    name: 'old-sum-changed',
-    known: [],
-    defect: 'The sum for release 0.4 leaves out `undefined` too.',
-    file: 'lib/table/rows.ts',
-    find: 'isExact: true',
-    replace: 'isExact: false',
-    setting: OF_04,
   },
   {
     name: 'whole-state-misread',

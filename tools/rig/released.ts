@@ -1,12 +1,23 @@
 import { execFileSync } from 'node:child_process'
 import { createHash, randomUUID } from 'node:crypto'
-import { cpSync, existsSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
-import { basename, join, resolve } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { basename, dirname, join, resolve } from 'node:path'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
+import type * as library from './library.ts'
 
-/** Programs and data of these releases must work with every later version. */
+export type Library = typeof library
+
+/** The data of each of these releases must open in every later one. Only `npm run freeze` builds any but the last. */
 const COMMITS = {
   '0.1': '96c7f8b',
   '0.2': '5dce99f',
@@ -17,12 +28,18 @@ const COMMITS = {
   '0.6': '9463fa0',
   '0.7': 'af877a9',
   '0.8': 'fdcaa62c',
+  '0.9': 'bf8cb486',
 } as const
 
 export type Release = keyof typeof COMMITS
 
-/** The release that specs and benchmarks compare this tree with. */
-export const LAST_RELEASE = '0.8' satisfies Release
+/** The oldest first. */
+export const RELEASES = Object.keys(COMMITS) as Release[]
+
+export const releasesFrom = (first: Release): Release[] => RELEASES.slice(RELEASES.indexOf(first))
+
+/** The release whose servers and clients run beside those of this tree. */
+export const LAST_RELEASE = '0.9' satisfies Release
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
@@ -35,7 +52,7 @@ const REQUIRE =
  * of that release, such as `kv/cli.ts`, or the absolute path of a program that imports `rxraft`.
  * `kv/cli.ts` names the program of every release. All specs share the file.
  */
-export async function released(module: string, release: Release = '0.1'): Promise<string> {
+export async function released(module: string, release: Release = LAST_RELEASE): Promise<string> {
   const sources = sourcesOf(release)
   const places = module === 'kv/cli.ts' ? [module, 'cli/index.ts', 'kv/cli/index.ts'] : []
   const entry = resolve(sources, places.find((it) => existsSync(join(sources, it))) ?? module)
@@ -51,6 +68,35 @@ export async function released(module: string, release: Release = '0.1'): Promis
   // Rename atomically, since another spec may run the same file.
   renameSync(outfile, bundle)
   return bundle
+}
+
+/** Imports what `released` has bundled. */
+export async function importReleased<T>(module: string, release?: Release): Promise<T> {
+  const bundle = await released(module, release)
+  // A bundle looks for its drivers and its manifest beside itself.
+  const folder = join(root, 'node_modules/.cache', basename(dirname(bundle)))
+  for (const name of ['package.json', basename(bundle)]) {
+    if (existsSync(join(folder, name))) continue
+    const copy = join(folder, randomUUID())
+    cpSync(join(dirname(bundle), name), copy)
+    renameSync(copy, join(folder, name))
+  }
+  const path = join(folder, basename(bundle))
+  return (await import(pathToFileURL(path).href)) as T
+}
+
+/** Imports `library.ts` with a release, without the entry points that the release lacks. */
+export function libraryOf(release: Release = LAST_RELEASE): Promise<Library> {
+  const sources = sourcesOf(release)
+  const { exports } = JSON.parse(readFileSync(join(sources, 'package.json'), 'utf8')) as {
+    exports: object
+  }
+  const lines = readFileSync(new URL('library.ts', import.meta.url), 'utf8').split('\n')
+  const has = (line: string) => `.${/'rxraft(.*)'/.exec(line)?.[1] ?? '/none'}` in exports
+  const [draft, entry] = [join(sources, randomUUID()), join(sources, 'wholeLibrary.ts')]
+  writeFileSync(draft, lines.filter(has).join('\n'))
+  renameSync(draft, entry)
+  return importReleased(entry, release)
 }
 
 /** Bundles a program with this tree exactly as `released` does with a release, for a fair comparison. */

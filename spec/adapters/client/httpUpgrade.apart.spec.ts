@@ -7,7 +7,6 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
 import { UNTAKEN_TIMEOUT } from '../../../adapters/client/serve/sharedSocket.ts'
 import { serveWebSockets } from '../../../adapters/client/websocket.ts'
-import { released } from '../../../tools/rig/released.ts'
 import { ALL } from './allowRig.ts'
 import { clientOf, TestCluster } from './harness.ts'
 
@@ -15,7 +14,6 @@ import { clientOf, TestCluster } from './harness.ts'
 
 vi.resetModules()
 const copy = await import('../../../adapters/client/websocket.ts')
-const old = (await import(await released('adapters/client/websocket.ts', '0.6'))) as typeof copy
 
 const PAGE = 'GET / HTTP/1.1\r\nhost: x\r\n\r\n'
 const upgradeAt = (path: string): string =>
@@ -111,7 +109,6 @@ describe.each([
 const NEIGHBOURS: Record<string, (site: Site) => unknown> = {
   'a listener for another path': ({ server }) => chat(server),
   'Socket.IO': ({ server }) => socketIo(server),
-  'rxraft 0.6': ({ serve }) => serve('/staff', old.serveWebSockets),
 }
 
 const WRONG = upgradeAt('/wrong')

@@ -4,7 +4,6 @@ import type { AddressInfo } from 'node:net'
 import { firstValueFrom, VirtualTimeScheduler } from 'rxjs'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
-import type { connect } from '../../../adapters/client.ts'
 import { readWelcome } from '../../../adapters/client/protocol/refusals.ts'
 import { admitClient } from '../../../adapters/client/serve/admit.ts'
 import type { ClientRefusal } from '../../../adapters/client/serve/clientRefusal.ts'
@@ -14,18 +13,12 @@ import { FrameReader, type Frame } from '../../../adapters/net/frame.ts'
 import type { Notice } from '../../../lib/protocol/storage.ts'
 import { metrics, prometheusText } from '../../../node/metrics/index.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
-import { released } from '../../../tools/rig/released.ts'
+import { libraryOf } from '../../../tools/rig/released.ts'
 import { clientOf, connectRaw, dialOnce, HELLO, TestCluster } from './harness.ts'
 
 type Options = Partial<ServeWebSocketsOptions<number, string, string>>
 
-const old = {
-  ...((await import(await released('adapters/client.ts', '0.6'))) as { connect: typeof connect }),
-  ...((await import(await released('adapters/client/websocket.ts', '0.6'))) as Record<
-    'serveWebSockets',
-    typeof serveWebSockets
-  >),
-}
+const old = await libraryOf()
 
 const secret = 'a secret that is long enough'
 const LONG = `"log in" ${'first '.repeat(100)}`
@@ -125,18 +118,6 @@ describe.each<[string, Options, object, string, string, string, string?]>([
     expect(counts.filter(([, count]) => count > 0)).toEqual([[reason, 2]])
     expect(logged).toEqual(advice ? [expect.stringContaining(advice)] : [])
   })
-
-  it('is final for a client of 0.6 only if a server of 0.6 made it so', async () => {
-    const { node, address } = await refusing()
-    const servers = [address]
-    const visitor = old.connect({ servers, cluster: 'shop', WebSocket, backoff: [1, 1], ...client })
-    const error = visitor.apply(1, { timeout: Infinity }).catch((it: unknown) => it)
-    await eventually(() => Object.values(node.tools.clients.refused).some((count) => count > 2))
-    visitor.close()
-    const isFinal = code === 'peer-refused' || options.maxClients !== undefined
-    expect(await error).toMatchObject({ code: isFinal ? 'refused' : 'closed' })
-    expect(String(await error)).not.toContain('\\u000')
-  })
 })
 
 it('a call to a full server fails with Overloaded, or waits until a client leaves', async () => {
@@ -154,7 +135,7 @@ it('a call to a full server fails with Overloaded, or waits until a client leave
   expect(await waiting).toBe('counted to 2')
 })
 
-it('a client shows its token to a server of 0.6, and knows when that is full', async () => {
+it('a client shows its token to a server of 0.9, and knows when that is full', async () => {
   const allow = {
     query: (_: string, { token }: { token?: string | undefined }) => token === 'a.b+c',
   }

@@ -1,20 +1,15 @@
 import { randomBytes } from 'node:crypto'
-import { fileURLToPath, pathToFileURL } from 'node:url'
 import { it, onTestFinished } from 'vitest'
 import { tcp } from '../../../adapters/transport/tcp.ts'
-import type * as library from '../../e2e/library.ts'
-import { released } from '../../../tools/rig/released.ts'
+import { libraryOf } from '../../../tools/rig/released.ts'
 import { authority } from './certificates.ts'
 import { freeAddresses, meet, start } from './testPeer.ts'
 
 const secret = randomBytes(32)
 const { issue } = authority()
 
-it('old and new servers talk with a secret and with certificates, whichever dials', async () => {
-  const source = fileURLToPath(new URL('../../e2e/library.ts', import.meta.url))
-  const old = (await import(
-    pathToFileURL(await released(source, '101af34')).href
-  )) as typeof library
+it('servers of 0.9 and new ones talk with a secret and with certificates, whichever dials', async () => {
+  const old = await libraryOf()
   for (const trust of [
     () => ({ secret }),
     (id: string) => ({ tls: issue([`raft://spec/${id}`]) }),

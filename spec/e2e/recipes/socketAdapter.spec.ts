@@ -1,24 +1,18 @@
 import { once } from 'node:events'
 import { setImmediate } from 'node:timers/promises'
-import { pathToFileURL } from 'node:url'
 import { Server } from 'socket.io'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { socketAdapter } from '../../../examples/recipes/socketAdapter.ts'
-import { released } from '../../../tools/rig/released.ts'
 import { chatClient, httpServer, portOf, threeServers, whenConnected } from './support.ts'
 import type { Replica } from './support.ts'
 
-async function serve(
-  { broadcasts }: Replica,
-  prepare = (_: Server): unknown => undefined,
-  adapter = socketAdapter,
-) {
+async function serve({ broadcasts }: Replica, prepare = (_: Server): unknown => undefined) {
   const server = httpServer()
   const io = new Server(server)
   onTestFinished(() => io.close())
   const errors: unknown[] = []
   prepare(io)
-  io.adapter(adapter(broadcasts, (error) => errors.push(error)))
+  io.adapter(socketAdapter(broadcasts, (error) => errors.push(error)))
   return { io, errors, port: await portOf(server) }
 }
 
@@ -214,20 +208,4 @@ it('a dynamic namespace that was removed with its last socket still gets answers
   await whenConnected(...clients)
   clients[0]!.socket.close()
   expect(await others).toMatchObject([{ id: clients[1]!.socket.id }])
-})
-
-it('a copy of the adapter from 0.4 exchanges broadcasts with this one', async () => {
-  const file = await released('examples/recipes/socketAdapter.ts', '0.4')
-  const old = (await import(pathToFileURL(file).href)) as { socketAdapter: typeof socketAdapter }
-  const { one, two } = await threeServers()
-  const servers = [await serve(one, undefined, old.socketAdapter), await serve(two)]
-  const clients = servers.map(({ port }) => chatClient(port))
-  await whenConnected(...clients)
-  for (const [i, { io }] of servers.entries()) {
-    io.socketsJoin(`room ${i}`)
-    io.to(`room ${i}`).emit('said', i, Buffer.from([i]))
-  }
-  const said = [0, 1].map((i) => [i, Buffer.from([i])])
-  for (const { heard } of clients) await expect.poll(() => heard.toSorted()).toEqual(said)
-  expect(servers.flatMap(({ errors }) => errors)).toEqual([])
 })

@@ -1,32 +1,35 @@
 import type { AnyNode } from 'rxraft/admin'
-import { memory } from 'rxraft/storage/memory'
 import { network } from 'rxraft/transport/memory'
 import { expect, it } from 'vitest'
 import { LATEST_LEVEL } from '../../../lib/protocol/additions/levels/levels.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { containing } from '../../kv/support.ts'
-import { counter } from '../replica/support.ts'
-import * as NEW from './release.ts'
-import { cli, connected, headers, loadRelease, served, token, urlOf } from './support.ts'
+import { cli, connected, headers, served, token, urlOf } from './support.ts'
+import * as NEW from '../../../tools/rig/library.ts'
+import { libraryOf } from '../../../tools/rig/released.ts'
+import { frozenCluster } from '../../support/oldClusters.ts'
 
-const OLD = await loadRelease('0.6')
+const OLD = await libraryOf()
 
 const oldUrlOf = async (node: AnyNode) =>
   `${await served(OLD.admin(node, { token, prefix: '/raft' }))}/raft`
 
 /** Returns a function that starts a server, after a stop if it runs. `a` leads, and `c` is a witness. */
-function servers() {
+async function servers() {
   const [members, net] = [[...'abc'], network()]
-  const storages = new Map(members.map((id) => [id, memory()]))
   const nodes = new Map<string, AnyNode>()
   const options = { members, witnesses: ['c'], priorities: { a: 9 } }
-  return async (id: string, release: typeof NEW, own?: object) => {
+  const { storages } = await frozenCluster('0.6', 'witness', (old) => ({
+    ...options,
+    machine: old.combine(old.coordination),
+  }))
+  return async (id: string, release: typeof NEW) => {
     await nodes.get(id)?.stop()
-    const machine = (own ?? release.engine.combine(release.parts.coordination)) as never
+    const machine = release.combine(release.coordination) as never
     const adapters = { storage: storages.get(id)!, transport: net.join(id) }
-    const node = release.engine.raft({ id, machine, ...adapters, ...options, log: false })
+    const node = release.raft({ id, machine, ...adapters, ...options, log: false })
     nodes.set(id, connected(node as AnyNode))
-    if (own === undefined && id !== 'c') release.parts.serveCoordination(node)
+    if (id !== 'c') release.serveCoordination(node)
     return node as AnyNode
   }
 }
@@ -36,29 +39,16 @@ const post = (url: string, body: object, sent: object = headers) =>
   fetch(`${url}/seal`, { method: 'POST', headers: { ...sent }, body: JSON.stringify(body) })
 
 it('rxraft status shows the seal that a cluster of 0.6 lacks, and rxraft seal brings it', async () => {
-  const start = servers()
+  const start = await servers()
   const [a] = await Promise.all([...'abc'].map((id) => start(id, OLD)))
-  await OLD.parts.coordinate(a!).queue('q').setSchedule('s', '0 0 * * *', 1)
+  await OLD.coordinate(a!).queue('q').setSchedule('s', '0 0 * * *', 1)
   const witness = await urlOf(await start('c', NEW))
   const follower = await urlOf(await start('b', NEW))
   const says = (url: string, line: string, text: string) =>
     eventually(async () => (await cli(url, line)).text.includes(text), text)
 
-  await says(follower, 'status', 'It must wait for a,')
-  expect(await cli(await oldUrlOf(a!), 'seal')).toEqual({
-    code: 1,
-    text: containing('runs rxraft 0.7 or earlier, which lacks this command'),
-  })
-  expect(await cli(follower, 'seal')).toEqual({
-    code: 1,
-    text: containing('a runs a release whose highest level is 5. Start a with the new release'),
-  })
-  const blocked = await post(follower, {})
-  expect([blocked.status, await blocked.json()]).toMatchObject([
-    409,
-    { error: 'seal-blocked', lacking: ['a'] },
-  ])
-  expect((await cli(witness, 'seal')).code).toBe(1)
+  const oldUrl = await oldUrlOf(a!)
+  await says(oldUrl, 'status', 'rxraft seal --to 6')
 
   await urlOf(await start('a', NEW))
   await says(follower, 'status', 'Once you will not roll back, run: rxraft seal --to 6')
@@ -90,15 +80,4 @@ it('rxraft status shows the seal that a cluster of 0.6 lacks, and rxraft seal br
     level: LATEST_LEVEL,
     before: 6,
   })
-})
-
-it('rxraft upgrade --to says UpgradeBlocked also at a server of an earlier release', async () => {
-  const start = servers()
-  const [a] = await Promise.all([...'abc'].map((id) => start(id, OLD, counter)))
-  await a!.apply(1)
-  await (await start('b', NEW, { ...counter, version: 1 })).ready()
-  const url = await oldUrlOf(a!)
-  await eventually(async () => (await textAt(`${url}/status`)).includes('"b":1'))
-  expect((await cli(url, 'upgrade --to 1')).text).toMatch(/a has version 0.*\nUpgradeBlocked/)
-  expect((await cli(url, 'upgrade --to 2')).text).toContain('from 0 to 0')
 })

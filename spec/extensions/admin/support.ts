@@ -2,7 +2,6 @@ import { createServer, type RequestListener } from 'node:http'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
-import { fileURLToPath, pathToFileURL } from 'node:url'
 import { firstValueFrom, filter } from 'rxjs'
 import { raft, type Machine } from 'rxraft'
 import { admin, type AnyNode } from 'rxraft/admin'
@@ -10,20 +9,12 @@ import { memory } from 'rxraft/storage/memory'
 import { tcp } from 'rxraft/transport/tcp'
 import { onTestFinished } from 'vitest'
 import { freePorts } from '../../../tools/rig/ports.ts'
-import { released, type Release } from '../../../tools/rig/released.ts'
 import { run } from '../../../cli/program.ts'
 import { listen } from '../../kv/support.ts'
 import { newDirectory } from '../replica/support.ts'
-import type * as Modules from './release.ts'
 
 export const token = 'the-token-of-these-specs'
 export const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' }
-
-/** The engine, coordination and `admin()` of an earlier release. */
-export async function loadRelease(release: Release): Promise<typeof Modules> {
-  const bundle = await released(fileURLToPath(new URL('release.ts', import.meta.url)), release)
-  return (await import(pathToFileURL(bundle).href)) as typeof Modules
-}
 
 export function connected<N extends AnyNode>(node: N): N {
   const running = node.connect()

@@ -1,12 +1,14 @@
-import { pathToFileURL } from 'node:url'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import * as today from 'rxraft/coordination'
 import type { Database, DriverName } from 'rxraft/machine/sqlite'
 import { describe, expect, it } from 'vitest'
+import { msgpack } from 'rxraft'
 import { LATEST_LEVEL } from '../../../lib/protocol/additions/levels/levels.ts'
 import { workloads } from '../../../tools/rig/jobs/workloads.ts'
-import { released } from '../../../tools/rig/released.ts'
 import { drivers, inMemory, STAMPED, type Command } from '../../adapters/machine/support.ts'
 import { randomHistory, value } from './commands.ts'
+import { frozen } from '../../support/frozen.ts'
 
 type Apply = typeof held
 interface Entry {
@@ -16,14 +18,12 @@ interface Entry {
 }
 
 const applyOf =
-  ({ coordination }: typeof today) =>
+  ({ coordination }: Pick<typeof today, 'coordination'>) =>
   (db: Database, entry: Entry): unknown =>
     coordination.coordination.inDatabase.apply(db, entry.command, { ...entry, version: 0 })
 
 const held = applyOf(today)
 const atOnce: Apply = (db, entry) => held(Object.assign({}, db, { withBuffer: undefined }), entry)
-const bundle = await released('extensions/coordination/index.ts', '0.6')
-const of06 = applyOf((await import(pathToFileURL(bundle).href)) as typeof today)
 
 const SUMMARY = 'select count(*), sum(length(value)) from "RXRAFT_coordination"'
 const ADD = { index: 1, term: 1, command: { type: 'add', name: 'more', jobs: [{ value }] } }
@@ -80,11 +80,19 @@ describe.each(drivers)('with %s, held writes change no result, row or hash', (dr
     expect(outcomeOf(driver, mixed(held), 16)).toEqual(outcomeOf(driver, mixed(atOnce), 1))
   })
 
-  it('of a log of version 0.6', () => {
-    const log = randomHistory(2, 800, 100, 200, 300, 400)
-    expect(outcomeOf(driver, commandsOf(log, held), 50)).toEqual(
-      outcomeOf(driver, commandsOf(log, of06), 7),
-    )
+  it('of a log of version 0.6', async () => {
+    const codec = msgpack<readonly Entry[]>()
+    const outcomeIn = (directory: string, apply: Apply, batch: number) => {
+      const log = codec.decode(readFileSync(join(directory, 'log')))
+      return outcomeOf(driver, commandsOf(log, apply), batch)
+    }
+    const { directory, value } = await frozen('0.6', 'coordination-rows', (old) => {
+      const log = randomHistory(2, 800, 100, 200, 300, 400)
+      const entries = log.map(({ index, term, command }) => ({ index, term, command }))
+      writeFileSync(join(old.directory, 'log'), codec.encode(entries))
+      return Promise.resolve(outcomeIn(old.directory, applyOf(old.library), 7))
+    })
+    expect(outcomeIn(directory, held, 50)).toEqual(value)
   })
 
   it('of more jobs and firings than a buffer holds', () => {

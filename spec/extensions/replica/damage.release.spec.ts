@@ -1,10 +1,9 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import { sqlite } from 'rxraft/machine/sqlite'
 import { replica } from 'rxraft/replica'
 import { expect, it } from 'vitest'
-import { released } from '../../../tools/rig/released.ts'
+import { libraryOf } from '../../../tools/rig/released.ts'
 import { contentOf, fileIn, flip, machine, trio } from './damaged.ts'
 import { kept, newDirectory, places, withVoters } from './support.ts'
 
@@ -69,9 +68,8 @@ it('a replica heals when its database is damaged again after its own repair', as
   expect(await nodes[1]!.read(null)).toEqual({ n: 5 })
 })
 
-it('a replica heals under a leader of 0.4, and its record survives a downgrade', async () => {
-  const bundle = pathToFileURL(await released('replica/index.ts', '0.4')).href
-  const old = ((await import(bundle)) as { replica: typeof replica }).replica
+it('a replica heals under a leader of 0.9, and its record survives a downgrade', async () => {
+  const old = (await libraryOf()).replica
   const all = (await places(3)).map((place) => ({ ...place, machine }))
   const own = all[2]!
   const nodes = await Promise.all(all.map((place) => kept(old(place))))
@@ -83,7 +81,7 @@ it('a replica heals under a leader of 0.4, and its record survives a downgrade',
   await upgraded.stop()
   flip(join(own.directory, 'identity'), 20)
 
-  // It stops as a newcomer, so 0.4 changes the record.
+  // It stops as a newcomer, so 0.9 changes the record.
   const healed = await kept(replica(own))
   await healed.stop()
   expect(healed.id).not.toBe(upgraded.id)

@@ -1,14 +1,13 @@
 // @module-tag search
-import { pathToFileURL } from 'node:url'
 import fc from 'fast-check'
-import { expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import * as current from '../../../lib/codec.ts'
-import { released } from '../../../tools/rig/released.ts'
+import { importReleased } from '../../../tools/rig/released.ts'
 import { anything, plain } from './values.ts'
 import { runsOf } from '../../support/searches.ts'
+import { frozen } from '../../support/frozen.ts'
 
-const { href } = pathToFileURL(await released('operators/codec.ts', '0.2'))
-const earlier = (await import(href)) as typeof current
+const earlier = await importReleased<typeof current>('lib/codec.ts')
 
 const runs = { numRuns: runsOf(Number(process.env['CODEC_RUNS'] ?? 60)), endOnFailure: true }
 const value = fc.oneof(anything, plain, fc.jsonValue({ maxDepth: 4 }))
@@ -23,6 +22,8 @@ const edges = [
   ...[0, 15, 31, 32, 254, 255, 256, 65_535, 65_536].map((n) => ['é'.repeat(n), new Uint8Array(n)]),
   [0n, -1n, 127n, 128n, -128n, -129n, 2n ** 63n, 63, 64, 127, 128],
 ]
+
+const HALVES = { 'a\ud83d': ['\ud83d', `\ufeff\ude00😀${'é'.repeat(200)}\ud83d`] }
 
 /** Returns a text that stands for the decoded value. */
 function outcomeOf(codec: current.Codec<unknown>, bytes: Uint8Array): string {
@@ -52,7 +53,7 @@ function expectSame(name: Name, values: readonly unknown[]): void {
 }
 
 it.each<Name>(['msgpack', 'message', 'structuredCodec'])(
-  'version 0.2 writes the same bytes, and they are read as the same value: %s',
+  'version 0.9 writes the same bytes, and they are read as the same value: %s',
   (name) => {
     expectSame(name, edges)
     fc.assert(
@@ -62,7 +63,7 @@ it.each<Name>(['msgpack', 'message', 'structuredCodec'])(
   },
 )
 
-it('version 0.2 agrees on states whose objects contain each other', () => {
+it('version 0.9 agrees on states whose objects contain each other', () => {
   const links = fc.array(fc.tuple(fc.nat(7), fc.nat(7)), { maxLength: 20, size: 'max' })
   fc.assert(
     fc.property(links, (all) => expectSame('structuredCodec', [graphOf(all)])),
@@ -71,16 +72,16 @@ it('version 0.2 agrees on states whose objects contain each other', () => {
 })
 
 it.each<Name>(['message', 'structuredCodec'])(
-  'half of a surrogate pair goes to version 0.2 and comes from it: %s',
+  'half of a surrogate pair goes to version 0.9 and comes from it: %s',
   (name) => {
     const { now, old } = codecsOf(name)
-    const given = { 'a\ud83d': ['\ud83d', `\ufeff\ude00😀${'é'.repeat(200)}\ud83d`] }
+    const given = HALVES
     expect(old.decode(now.encode(given))).toStrictEqual(given)
     expect(now.decode(old.encode(given))).toStrictEqual(given)
   },
 )
 
-it('version 0.2 reads a damaged command alike, or both refuse it', () => {
+it('version 0.9 reads a damaged command alike, or both refuse it', () => {
   const { now, old } = codecsOf('msgpack')
   const damages = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 20 })
   fc.assert(
@@ -93,6 +94,41 @@ it('version 0.2 reads a damaged command alike, or both refuse it', () => {
     }),
     runs,
   )
+})
+
+describe.each<Name>(['msgpack', 'message', 'structuredCodec'])('with %s', (name) => {
+  const now = current[name]('value')
+  const bytesOf = (text: string) => Buffer.from(text, 'hex')
+
+  /** Has the bytes of the edges first. */
+  const frozenValues = () =>
+    frozen('0.2', `values-${name}`, async ({ load }) => {
+      const old = (await load<typeof current>('operators/codec.ts'))[name]('value')
+      const links = fc.array(fc.tuple(fc.nat(7), fc.nat(7)), { maxLength: 20, size: 'max' })
+      const values = [
+        ...edges,
+        ...fc
+          .sample(fc.tuple(value, value), 300)
+          .flatMap(([a, b]) => [a, [a, b, b, a]])
+          .filter((it) => old.encode(it).length < 200),
+        ...(name === 'structuredCodec' ? fc.sample(links, 60).map(graphOf) : []),
+        ...(name === 'msgpack' ? [] : [HALVES]),
+      ]
+      const written = values.map((it) => hex(old.encode(it)))
+      const damaged = written.slice(edges.length).map((text, i) => {
+        const intact = Uint8Array.from(bytesOf(text))
+        const bytes = intact.with((7 * i) % intact.length, (37 * i) % 256)
+        return [hex(bytes), outcomeOf(old, bytes)] as const
+      })
+      return { written, damaged: name === 'msgpack' ? damaged : [] }
+    })
+
+  it('what version 0.2 has written is read as the same value, or refused alike', async () => {
+    const { written, damaged } = (await frozenValues()).value
+    expect(edges.map((it) => hex(now.encode(it)))).toEqual(written.slice(0, edges.length))
+    for (const text of written) expect(hex(now.encode(now.decode(bytesOf(text))))).toBe(text)
+    for (const [text, outcome] of damaged) expect(outcomeOf(now, bytesOf(text))).toBe(outcome)
+  })
 })
 
 function graphOf(links: readonly (readonly [number, number])[]): unknown {

@@ -1,20 +1,21 @@
 // @module-tag search
 import { Session } from 'node:inspector/promises'
 import type { HeapProfiler } from 'node:inspector'
-import { pathToFileURL } from 'node:url'
 import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { msgpack, structuredCodec } from '../../../lib/codec.ts'
 import * as current from '../../../lib/codec/statePieces.ts'
 import { Table } from '../../../lib/table/index.ts'
-import { released } from '../../../tools/rig/released.ts'
+import { importReleased } from '../../../tools/rig/released.ts'
 import { collectGarbage } from '../../support/memory.ts'
 import { anything, plain } from './values.ts'
 import { runsOf } from '../../support/searches.ts'
+import { frozen } from '../../support/frozen.ts'
+import type { Old } from '../../../tools/freeze/fixture.ts'
 
-const { href } = pathToFileURL(await released('lib/codec/statePieces.ts', '0.7'))
-const earlier = (await import(href)) as typeof current
+const PIECES = 'lib/codec/statePieces.ts'
+const earlier = await importReleased<typeof current>(PIECES)
 
 const runs = { numRuns: runsOf(Number(process.env['CODEC_RUNS'] ?? 60)), endOnFailure: true }
 
@@ -116,7 +117,7 @@ const containers: Record<string, (a: unknown, b: unknown) => unknown> = {
   deep: (a, b) => [b, many(62, String).reduce<unknown>((inner) => [inner], [a, b])],
 }
 
-describe('the bytes of a snapshot are those of 0.7', () => {
+describe('the bytes of a snapshot are those of 0.9', () => {
   const value = fc.oneof(anything, plain, fc.jsonValue({ maxDepth: 3 }))
 
   it('for any values in any container', () => {
@@ -124,10 +125,7 @@ describe('the bytes of a snapshot are those of 0.7', () => {
       fc.property(value, value, (a, b) => {
         for (const [name, make] of Object.entries(containers)) {
           const state = make(a, b)
-          const before = written(earlier, state)
-          const now = written(current, state)
-          if (now.join() !== before.join())
-            expect(() => readBy(earlier, before), name).toThrow('unexpected first byte 214')
+          expect(written(current, state).join() === written(earlier, state).join(), name).toBe(true)
         }
       }),
       runs,
@@ -151,17 +149,15 @@ describe('the bytes of a snapshot are those of 0.7', () => {
   })
 })
 
-it.each([
-  ['this release', 'this release', current, current],
-  ['this release', '0.7', current, earlier],
-  ['0.7', 'this release', earlier, current],
-])(
-  'a state with over 64 shapes and an object in two places goes from %s to %s',
-  (_, __, from, to) => {
+it.each(['this release', '0.7'] as const)(
+  'a state with over 64 shapes and an object in two places returns from %s',
+  async (release) => {
     const shapes = many(200, (n) => ({ [`field${n % 70}`]: n }))
     const state = [...shapes, shapes[70]]
-    const parts = written(from, state)
-    const restored = readBy(to, parts) as unknown[]
+    const write = async ({ load }: Old) => written(await load(PIECES), state)
+    const parts =
+      release === '0.7' ? (await frozen(release, 'shapes', write)).value : written(current, state)
+    const restored = readBy(current, parts) as unknown[]
     expect(restored).toEqual(state)
     expect(restored[200]).toBe(restored[70])
     expect(structuredCodec().decode(Buffer.from(parts[0]!, 'base64'))).toEqual(state)

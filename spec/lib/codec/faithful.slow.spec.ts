@@ -1,4 +1,3 @@
-import { pathToFileURL } from 'node:url'
 import { inspect } from 'node:util'
 import { Table } from 'rxraft/table'
 import { describe, expect, it } from 'vitest'
@@ -8,19 +7,12 @@ import { hashValue } from '../../../lib/protocol/comparison/hashValue.ts'
 import { atOnce } from '../../../node/machines/manifests/hashData.ts'
 import { checkRestored, formOf } from '../../../node/machines/reducer/forms.ts'
 import { Origins } from '../../../node/machines/reducer/origins.ts'
-import { released, type Release } from '../../../tools/rig/released.ts'
+import { importReleased } from '../../../tools/rig/released.ts'
 import { releasedStates } from './released.ts'
-
-async function codecOf(module: string, release: Release): Promise<current.Codec<unknown>> {
-  const { href } = pathToFileURL(await released(module, release))
-  return ((await import(href)) as typeof current).structuredCodec()
-}
 
 const EARLIER = [
   releasedStates(),
-  await codecOf('operators/codec.ts', '0.2'),
-  await codecOf('lib/codec.ts', '0.5'),
-  await codecOf('lib/codec.ts', '0.7'),
+  (await importReleased<typeof current>('lib/codec.ts')).structuredCodec(),
 ]
 
 const bare = (fields: object = {}): object => Object.assign(Object.create(null) as object, fields)

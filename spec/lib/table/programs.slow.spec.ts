@@ -1,17 +1,11 @@
 import { execFileSync } from 'node:child_process'
-import { pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
 import { Table } from 'rxraft/table'
 import { expect, it } from 'vitest'
 import { LIBRARY } from '../../../tools/build/entries.ts'
-import { message, type structuredCodec } from '../../../lib/codec.ts'
-import { encodePiece, PieceDecoder } from '../../../lib/codec/statePieces.ts'
-import { released } from '../../../tools/rig/released.ts'
-
-interface Pieces {
-  readonly encodePiece: typeof encodePiece
-  readonly PieceDecoder: typeof PieceDecoder
-}
+import { message } from '../../../lib/codec.ts'
+import * as current from '../../../lib/codec/statePieces.ts'
+import { frozen } from '../../support/frozen.ts'
 
 const seats = Table.from([['1A', { owner: 'ada' }]], { indexes: ['owner'] })
 
@@ -59,29 +53,21 @@ it('two copies of the package handle the tables of each other', async () => {
   expect(run(text + text + program)).toBe("true true\n{ key: 2, before: undefined, after: 'b' }\n")
 })
 
-it('release 0.4 reads a table with a compound index, and hands that index back', async () => {
-  const load = async (module: string): Promise<unknown> =>
-    import(pathToFileURL(await released(module, '0.4')).href)
-  const codec = (await load('operators/codec.ts')) as { message: typeof message }
-  const earlier = (await load('operators/codec/statePieces.ts')) as Pieces
-  const pass = (table: typeof orders, from: Pieces, to: Pieces) => {
-    const decoder = new to.PieceDecoder()
-    const pieces = Array.from(from.encodePiece(table), (bytes) => bytes.slice())
-    return pieces.flatMap((bytes) => decoder.decode(bytes))[0] as typeof orders
-  }
+it('a table keeps the compound index that release 0.4 has handed back', async () => {
+  const decode = (decoder: current.PieceDecoder, pieces: readonly Uint8Array[]) =>
+    pieces.flatMap((bytes) => decoder.decode(bytes))[0] as typeof orders
   const orders = Table.from([[1, { user: 'ada', at: 5 }]], { indexes: [['user', 'at']] })
-  const result = codec.message('answer').decode(message('answer').encode(orders)) as typeof orders
-  expect([...result]).toEqual([...orders])
-  const present = { encodePiece, PieceDecoder }
-  const changed = pass(orders, present, earlier).with(2, { user: 'ada', at: 4 })
-  expect([...pass(changed, earlier, present).rangeBy(['user', 'at'])].map(([key]) => key)).toEqual([
-    2, 1,
-  ])
-})
-
-it('a release without tables refuses each piece with one, and so takes no wrong state', async () => {
-  const { href } = pathToFileURL(await released('operators/codec.ts', '620b42d'))
-  const earlier = (await import(href)) as { structuredCodec: typeof structuredCodec }
-  for (const bytes of encodePiece({ seats }))
-    expect(() => earlier.structuredCodec().decode(bytes)).toThrow('unknown type 84')
+  const { value } = await frozen('0.4', 'compound-index', async ({ load }) => {
+    const old = await load<typeof current>('operators/codec/statePieces.ts')
+    const read = decode(
+      new old.PieceDecoder(),
+      Array.from(current.encodePiece(orders), (it) => it.slice()),
+    )
+    return Array.from(old.encodePiece(read.with(2, { user: 'ada', at: 4 })), (bytes) => [...bytes])
+  })
+  const table = decode(
+    new current.PieceDecoder(),
+    value.map((bytes) => Uint8Array.from(bytes)),
+  )
+  expect([...table.rangeBy(['user', 'at'])].map(([key]) => key)).toEqual([2, 1])
 })

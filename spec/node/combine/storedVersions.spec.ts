@@ -1,15 +1,19 @@
+import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { combine, restoreCluster, type PartRenumbered } from 'rxraft'
 import { coordination } from 'rxraft/coordination'
 import { sqlite } from 'rxraft/machine/sqlite'
 import { memory } from 'rxraft/storage/memory'
 import { describe, expect, it } from 'vitest'
+import { file } from 'rxraft/storage/file'
+import { lastValueFrom } from 'rxjs'
 import type { AnyOptions } from '../../../node/combine/types.ts'
 import type { Release } from '../../../tools/rig/released.ts'
 import { temporaryPath } from '../../adapters/machine/support.ts'
 import { Servers, type Options } from '../../docs/remedies/servers.ts'
-import { oldLibrary } from '../../e2e/oldSqlite.ts'
 import { pasted, release, till } from './releases.ts'
+import { frozen } from '../../support/frozen.ts'
+import { runOld, SMALL } from '../../support/oldClusters.ts'
 
 const COPIED = { since: { tips: 1 }, upgrades: { till: [2] } }
 const RIGHT = { since: { tips: 2 }, upgrades: { till: [1] } }
@@ -144,16 +148,24 @@ it('three servers write one mark for an upgrade, and a witness needs no numbers'
   await s.apply('a', PART.call(1))
 })
 
-describe('beside earlier releases', () => {
-  async function oldCluster(ids: string, name: Release = '0.6'): Promise<Servers> {
-    const [s, { raft }] = [new Servers(ids), await oldLibrary(name)]
-    for (const id of ids) s.cluster.releases.set(id, raft)
-    return inCents(PART, s)
+describe('after earlier releases', () => {
+  /** Has what `inCents` leaves. */
+  async function oldServer(way: 'log' | 'snapshot', name: Release = '0.6'): Promise<Servers> {
+    const { directory } = await frozen(name, `parts-${way}`, async (old) => {
+      await runOld(old, 'a', { machine: PART.first(0) }, (a) => a.apply(PART.call(5)))
+      await runOld(old, 'a', { machine: PART.first(1), snapshotTailBytes: 0 }, async (a) => {
+        await a.ready()
+        await lastValueFrom(a.upgrade(1))
+        if (way === 'snapshot') await lastValueFrom(a.snapshot())
+      })
+    })
+    return new Servers('a', () => ({ storage: file(join(directory, 'a'), SMALL) }), true)
   }
 
-  function renew(s: Servers, id: string, machine = PART.first(1)): Promise<void> {
-    s.cluster.releases.delete(id)
-    return deploy(s, id, machine)
+  /** Resolves once the server has had the time to store its versions. */
+  async function renew(s: Servers, id: string, machine = PART.first(1), options?: Options) {
+    await deploy(s, id, machine, options)
+    for (let i = 0; i < 3; i++) await s.done(s.node(id).session())
   }
 
   it.each([
@@ -161,57 +173,28 @@ describe('beside earlier releases', () => {
     ['snapshot', '0.6'],
     ['snapshot', '0.4'],
   ] as const)('a %s of %s gets its versions at the first start', async (way, name) => {
-    const s = await oldCluster('a', name)
-    if (way === 'snapshot') await snapshot(s)
+    const s = await oldServer(way, name)
     await renew(s, 'a')
     await s.stop('a')
     await expectOneUpgrade(s, PART)
   })
 
   it('a copied line in the first new release does not lock out the right one', async () => {
-    const s = await snapshot(await oldCluster('a'))
+    const s = await oldServer('snapshot')
     await renew(s, 'a', PART.next(COPIED))
-    await s.pass(3_000)
     await snapshot(s)
     await deploy(s, 'a', PART.next(RIGHT))
     expect(await s.read('a', PART.call(null))).toBe(500)
   })
 
   it('failEntries replaces versions that wrong code has stored', async () => {
-    const s = await snapshot(await oldCluster('a'))
+    const s = await oldServer('snapshot')
     await renew(s, 'a', release({ till: 2 }, { upgrades: { till: [1, 1] } }))
-    await s.pass(100)
     await snapshot(s)
     const { entries } = await refusal(s, 'a', PART.first(1))
-    await deploy(s, 'a', PART.first(1), { failEntries: entries })
-    await s.pass(100)
+    await renew(s, 'a', PART.first(1), { failEntries: entries })
     await snapshot(s)
     await deploy(s, 'a', PART.first(1), { failEntries: [] })
-    await expectOneUpgrade(s, PART)
-  })
-
-  it('an upgrade succeeds under a leader of 0.6, which writes no mark', async () => {
-    const s = await oldCluster('abc')
-    await deploy(s, 'abc', release({ till: 2 }))
-    await renew(s, 'c', release({ till: 2 }))
-    expect([await s.done(s.node('c').upgrade()), await s.leader()]).toEqual([2, 'a'])
-    for (const id of 'abc') expect(await s.read(id, PART.call(null))).toBe(50_000)
-  })
-
-  it('0.6 ignores marks, and a server whose snapshot lacks them asks again', async () => {
-    const s = await oldCluster('abc')
-    const old = s.cluster.releases.get('b')!
-    await renew(s, 'b')
-    await s.pass(3_000)
-    await s.done(s.node(await s.leader()).transfer('b'))
-    for (const id of 'abc') await s.apply(id, PART.call(0))
-    expect(await s.done(s.node('b').verify())).toMatchObject({ isEqual: true })
-    await snapshot(s)
-    for (const id of 'ac') await renew(s, id)
-    await s.pass(3_000)
-    await snapshot(s)
-    s.cluster.releases.set('a', old)
-    await deploy(s, 'a', PART.first(1))
     await expectOneUpgrade(s, PART)
   })
 })

@@ -3,25 +3,28 @@ import { LATEST_LEVEL } from '../../../lib/protocol/additions/levels/levels.ts'
 import type { State } from '../../../lib/protocol/state.ts'
 import { LevelStatus } from '../../../node/versions/levelStatus.ts'
 import { running, Servers } from '../../docs/remedies/servers.ts'
-import * as NEW from '../../extensions/admin/release.ts'
-import { loadRelease } from '../../extensions/admin/support.ts'
 import { record } from '../../extensions/coordination/world.ts'
 import { stateWith } from '../../operators/support.ts'
 import { RELEASE } from '../../support/releaseTier.ts'
+import * as NEW from '../../../tools/rig/library.ts'
+import { libraryOf } from '../../../tools/rig/released.ts'
+import { frozenCluster, inVirtualTime } from '../../support/oldClusters.ts'
 
-const OLD = await loadRelease('0.6')
-const { engine, parts } = NEW
+const OLD = await libraryOf()
 
-type Coordinator = ReturnType<typeof parts.coordinate>
+type Coordinator = ReturnType<typeof NEW.coordinate>
 
-/** Three servers that 0.6 has begun. `start` deploys a release. */
+/** Three servers that 0.6 has begun, and that run 0.9. `start` deploys a release. */
 async function clusterOf06() {
-  const s = new Servers()
+  const { storages } = await frozenCluster('0.6', 'coordination', (old) => ({
+    machine: old.combine(old.coordination),
+  }))
+  const s = new Servers('abc', (id) => (storages.has(id) ? { storage: storages.get(id)! } : {}))
   function start(id: string, release: typeof NEW): Coordinator {
-    if (release === OLD) s.cluster.releases.set(id, OLD.engine.raft)
+    if (release === OLD) s.cluster.releases.set(id, inVirtualTime(OLD))
     else s.cluster.releases.delete(id)
-    s.start(id, { machine: release.engine.combine(release.parts.coordination) })
-    return release.parts.coordinate(s.node(id))
+    s.start(id, { machine: release.combine(release.coordination) })
+    return release.coordinate(s.node(id))
   }
   async function deploy(ids: string, release = NEW): Promise<Coordinator> {
     let last!: Coordinator
@@ -41,7 +44,7 @@ it('a cluster of 0.6 says that it loses delayed firings, and runs all 8 after th
   const { s, old, deploy } = await clusterOf06()
   await s.done(old.queue('q').setSchedule('s', { every: 1000 }, null, { delay: 1500 }))
   await deploy('a')
-  expect(s.status('a')).toMatchObject({ level: 5, seal: { level: 6, waitsFor: ['b', 'c'] } })
+  expect(s.status('a')).toMatchObject({ level: 5, seal: { level: 6 } })
   const shop = await deploy('bc')
   const runs = record(shop.queue('q').work(({ due }) => due))
   const runsIn8Seconds = async () => {
@@ -61,7 +64,7 @@ it('a cluster of 0.6 says that it loses delayed firings, and runs all 8 after th
   for (const id of 'abc') expect([s.status(id).level, s.status(id).seal]).toEqual([6, undefined])
 })
 
-it('a seal is due only while the cluster has a schedule, also after a snapshot and a rollback', async () => {
+it('a seal is due only while the cluster has a schedule, also after a snapshot', async () => {
   const { s, old, deploy } = await clusterOf06()
   await s.done(old.queue('q').add('a job'))
   const shop = await deploy('abc')
@@ -73,8 +76,6 @@ it('a seal is due only while the cluster has a schedule, also after a snapshot a
   await s.done(s.node('b').snapshot())
   await deploy('b')
   expect(s.status('b').seal).toMatchObject({ waitsFor: [] })
-  await deploy('a', OLD)
-  await s.until(() => s.status('b').seal?.waitsFor.join() === 'a')
   await s.done(shop.queue('q').deleteSchedule('s'))
   await s.until(() => !isDue())
 
@@ -90,8 +91,8 @@ it('a learner learns the release of another learner', RELEASE, async () => {
   await s.done(old.queue('q').setSchedule('s', { every: 1e6 }, null))
   await deploy('abc')
   for (const id of 'de') {
-    s.start(id, { machine: engine.combine(parts.coordination) })
-    parts.serveCoordination(s.node(id))
+    s.start(id, { machine: NEW.combine(NEW.coordination) })
+    NEW.serveCoordination(s.node(id))
     await s.change({ learners: [id] })
   }
   await s.until(() => s.status('d').members.learners.length === 2)

@@ -11,7 +11,7 @@ import { network, type NetworkOptions } from 'rxraft/transport/memory'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { freePort } from '../../../tools/rig/ports.ts'
-import { released } from '../../../tools/rig/released.ts'
+import { libraryOf } from '../../../tools/rig/released.ts'
 import { pretendHeap } from '../../support/pretendedHeap.ts'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
 
@@ -204,15 +204,13 @@ describe('a server whose heap fills', () => {
     await eventually(() => mails.add('c').catch(() => undefined))
   })
 
-  it('tells a client with the class and the remedy, and a client of 0.7 does not repeat the command', async () => {
+  it('tells a client with the class and the remedy, also one of 0.9', async () => {
     const { node, fill } = await server()
     const listen = `127.0.0.1:${await freePort()}`
     const serving = serveClients(node, { listen, cluster: 'shop' }).subscribe()
     onTestFinished(() => serving.unsubscribe())
     await fill()
-    const old = (await import(await released('adapters/client.ts', '0.7'))) as {
-      connect: typeof connect
-    }
+    const old = await libraryOf()
     const [own, ofOld] = await Promise.all(
       [connect, old.connect].map(async (connectTo) => {
         const client = connectTo({ servers: [listen], cluster: 'shop' })
@@ -224,7 +222,7 @@ describe('a server whose heap fills', () => {
     )
     expect(own).toBeInstanceOf(NoSpace)
     expect(own).toMatchObject(refusalOf('a'))
-    expect(ofOld).toMatchObject({ ...refusalOf('a'), code: 'failed', kind: 'over-limit' })
+    expect(ofOld).toMatchObject(refusalOf('a'))
   })
 
   it('lets no burst into the log that its heap could not apply, and keeps the order', async () => {

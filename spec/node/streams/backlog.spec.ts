@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import { raft } from '../../../node/main.ts'
 import { RELEASE, releaseUnless } from '../../support/releaseTier.ts'
-import { Mailroom, raftOf, type Setup } from './mailroom.ts'
+import { Mailroom, type Setup } from './mailroom.ts'
 import { collect, upTo } from './support.ts'
+import { libraryOf } from '../../../tools/rig/released.ts'
+import { inVirtualTime } from '../../support/oldClusters.ts'
 
 type Events = (room: Mailroom) => unknown
 type Row = readonly [title: string, events: Events, setup?: Setup]
@@ -117,33 +118,6 @@ describe('the backlog of a consumer', () => {
     room.write(320)
     room.crash()
     expect([room.drain(), room.sent.size]).toEqual([9, 320])
-  })
-
-  it.each([1, 2])(
-    'keeps the round trips of 0.7 in a marble test, after %i crashes',
-    async (count) => {
-      const roundTripsOf = async (create: typeof raft) => {
-        const room = new Mailroom({ releases: { a: create, b: create, c: create } })
-        room.write(100)
-        await times(count, crash)(room)
-        return [room.drain(), room.sent.size]
-      }
-      expect(await roundTripsOf(raft)).toEqual(await roundTripsOf(await raftOf('0.7')))
-    },
-  )
-
-  it('moves no index of a marble test after one transfer, and does not crawl after more', async () => {
-    const roomOf = (create: typeof raft) => {
-      const room = new Mailroom({ releases: { a: create, b: create, c: create }, shortcuts: true })
-      room.write(100)
-      room.transfer()
-      return room
-    }
-    const [room, old] = [roomOf(raft), roomOf(await raftOf('0.7'))]
-    const lastIndexOf = ({ node }: Mailroom) => collect(node.status$, (it) => it.lastIndex)[0]
-    expect(lastIndexOf(room)).toBe(lastIndexOf(old))
-    await times(3, transfer)(room)
-    expect([room.drain(), room.sent.size]).toEqual([0, 100])
   })
 
   it('drains at the speed of a slow receiver during a rolling deploy', RELEASE, async () => {
@@ -271,40 +245,38 @@ describe('a commit that ends the process pauses its consumer after five deaths a
   })
 })
 
-for (const release of ['0.6', '0.7'] as const)
-  describe(`beside servers of ${release}`, RELEASE, () => {
-    const mixed = async (ids: string) => {
-      const old = await raftOf(release)
-      return new Mailroom({ releases: Object.fromEntries([...ids].map((id) => [id, old])) })
-    }
+describe('beside servers of 0.9', RELEASE, () => {
+  const mixed = async (ids: string) => {
+    const old = inVirtualTime(await libraryOf())
+    return new Mailroom({ releases: Object.fromEntries([...ids].map((id) => [id, old])) })
+  }
 
-    // An earlier release leaves the search among up to 1,024 commits to its next leader.
-    it.each(['a', 'b', 'ac', 'bc'])(
-      'a deadly commit pauses its consumer on all, if %s are old',
-      async (ids) => {
-        const room = await mixed(ids)
-        room.poison = 90
-        room.write(100)
-        expectPause(room, 100, 6)
-      },
-    )
-
-    it('all servers have the same positions after transfers', async () => {
-      const room = await mixed('ac')
+  it.each(['a', 'b', 'ac', 'bc'])(
+    'a deadly commit pauses its consumer on all, if %s are old',
+    async (ids) => {
+      const room = await mixed(ids)
+      room.poison = 90
       room.write(100)
-      await times(4, transfer)(room)
-      room.drain()
-      room.pass()
-      const statuses = room.servers.ids.map((id) => room.servers.node(id).consumerStatus())
-      expect(statuses).toEqual(statuses.map(() => [{ ...statuses[0]![0], lag: 0 }]))
-      expect([...room.sent]).toEqual(upTo(100))
-    })
+      expectPause(room, 100, 6)
+    },
+  )
 
-    it('the deploy that replaces them costs a bounded search', async () => {
-      const room = await mixed('abc')
-      room.write(1_500)
-      await deploy(room)
-      expect(room.drain()).toBeLessThanOrEqual(SEARCH)
-      expect([...room.sent]).toEqual(upTo(1_500))
-    })
+  it('all servers have the same positions after transfers', async () => {
+    const room = await mixed('ac')
+    room.write(100)
+    await times(4, transfer)(room)
+    room.drain()
+    room.pass()
+    const statuses = room.servers.ids.map((id) => room.servers.node(id).consumerStatus())
+    expect(statuses).toEqual(statuses.map(() => [{ ...statuses[0]![0], lag: 0 }]))
+    expect([...room.sent]).toEqual(upTo(100))
   })
+
+  it('the deploy that replaces them costs a bounded search', async () => {
+    const room = await mixed('abc')
+    room.write(1_500)
+    await deploy(room)
+    expect(room.drain()).toBeLessThanOrEqual(SEARCH)
+    expect([...room.sent]).toEqual(upTo(1_500))
+  })
+})

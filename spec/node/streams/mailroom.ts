@@ -1,12 +1,10 @@
 import { buffer } from 'node:stream/consumers'
-import { pathToFileURL } from 'node:url'
 import { delay, NEVER, noop, pipe, Subscription, take, tap, timer } from 'rxjs'
 import { onTestFinished } from 'vitest'
 import { memory } from '../../../adapters/storage/memory.ts'
 import { SimulatedDatabase } from '../../../tools/simulator/durable/simulatedDatabase.ts'
 import { store, type Command } from '../../../tools/simulator/workload/store.ts'
 import { restoreCluster, type raft, type Status } from '../../../node/main.ts'
-import { released, type Release } from '../../../tools/rig/released.ts'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
 import { append } from '../machines/durable/support.ts'
 
@@ -16,13 +14,8 @@ export interface Setup {
   readonly ids?: readonly string[]
   readonly isDurable?: boolean
   readonly shortcuts?: true
-  /** The servers that run an earlier release. */
+  /** The servers that run the last release. */
   readonly releases?: Readonly<Record<string, typeof raft>>
-}
-
-export async function raftOf(release: Release): Promise<typeof raft> {
-  const bundle = pathToFileURL(await released('node/main.ts', release)).href
-  return ((await import(bundle)) as { raft: typeof raft }).raft
 }
 
 /** A cluster in virtual time with the consumer `mailer`, whose receiver is down at first. Mails are numbered from 1 on. */

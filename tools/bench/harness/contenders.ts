@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { freePorts } from '../../rig/ports.ts'
-import { released, unreleased } from '../../rig/released.ts'
+import { LAST_RELEASE, released, unreleased } from '../../rig/released.ts'
 import { etcd } from '../stores/etcd.ts'
 import { actAll, fill, launchScript, startAll, using } from './applications.ts'
 import { installEtcdClient } from './libraries.ts'
@@ -34,7 +34,7 @@ const scriptOf = (name: string): string =>
   fileURLToPath(new URL(`../subjects/application/${name}.ts`, import.meta.url))
 
 /** What `writes` can run beside this tree. `replica` is its `replica()`, and `thread` the same behind `rxraft/thread`. */
-export const RIVALS = ['0.5', '0.6', '0.7', 'etcd', 'replica', 'thread'] as const
+export const RIVALS = [LAST_RELEASE, 'etcd', 'replica', 'thread'] as const
 
 export type Rival = (typeof RIVALS)[number]
 
@@ -52,7 +52,7 @@ async function rxraftContender(
       ? scriptOf('replica')
       : await (name === 'rxraft'
           ? unreleased(scriptOf(name), environment.directory)
-          : released(scriptOf('rxraft'), name))
+          : released(scriptOf('rxraft')))
   const ports = await freePorts(3)
   const directory = mkdtempSync(join(environment.directory, 'writes-'))
   const settings = { rows, callTimeout: CALL_TIMEOUT_MS, inThread: name === 'thread' }

@@ -29,7 +29,7 @@ export const tableRestart: Suite = {
   onlyNamed: true,
   run: async (effort, environment, print) => {
     const scripts = {
-      old: await released(fileURLToPath(SCRIPT), LAST_RELEASE),
+      old: await released(fileURLToPath(SCRIPT)),
       new: await bundle(SCRIPT, environment.directory),
     }
     const { rows = 1_000_000 } = effort

@@ -21,11 +21,10 @@ import { summarize, type Result } from '../report/report.ts'
 import { etcdIsMissing } from '../stores/etcd.ts'
 import type { Neighbour } from '../subjects/application/neighbours.ts'
 import type { Effort, Suite } from '../suite.ts'
+import { LAST_RELEASE } from '../../rig/released.ts'
 
 const AIMS: Readonly<Record<string, Aims>> = {
-  '0.5': AIMS_AGAINST_RELEASES,
-  '0.6': AIMS_AGAINST_RELEASES,
-  '0.7': AIMS_AGAINST_RELEASES,
+  [LAST_RELEASE]: AIMS_AGAINST_RELEASES,
   etcd: AIMS_AGAINST_ETCD,
 }
 

@@ -1,10 +1,8 @@
 // @module-tag search
 import { firstValueFrom, interval, lastValueFrom, retry, Subject, type Observable } from 'rxjs'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import type { connect } from 'rxraft/client'
 import { REQUESTS, type GuardedType } from '../../../../adapters/client/serve/requestTable.ts'
 import { seeded } from '../../../../extensions/testing/seeded.ts'
-import { released } from '../../../../tools/rig/released.ts'
 import { HIDING_PLACES } from '../../../support/hidingPlaces.ts'
 import { itSampled } from '../../../support/releaseTier.ts'
 import { Logins, otherThan, secretOf, vault, type Sent, type User } from './vault.ts'
@@ -15,10 +13,6 @@ import { FIRST_SEED } from '../../../support/searches.ts'
 // `secrets.users.spec.ts` changes the user of a page.
 // A new wave of all kinds of requests begins in each turn, so one fault meets each kind at every point where it waits.
 
-const old = (await import(await released('adapters/client.ts', '0.5'))) as {
-  connect: typeof connect
-}
-
 type Page = ReturnType<VirtualSite['client']>
 
 /** `passed`: its check has ended, and it waits for its turn, a session, the quorum or the link. */
@@ -26,7 +20,7 @@ type Point = 'sent' | 'check' | 'passed' | 'answered' | 'recheck'
 
 interface Kind {
   /** Whether it needs a page that has no session yet. */
-  readonly page?: 'new' | 'of 0.5'
+  readonly page?: 'new'
   readonly waits: readonly Point[]
   readonly ask: (
     page: Page,
@@ -48,7 +42,6 @@ const open = (page: Page, sent: Sent) => [
 ]
 
 const KINDS: Record<GuardedType, Kind> = {
-  session: { page: 'of 0.5', waits: CALL, ask: open },
   sessionFor: { page: 'new', waits: CALL, ask: open },
   propose: { waits: CALL, ask: open },
   query: {
@@ -78,7 +71,7 @@ const KINDS: Record<GuardedType, Kind> = {
 
 const TYPES = Object.keys(KINDS) as GuardedType[]
 
-/** More turns than the slowest request needs, which is the first command of an old client. */
+/** More turns than the slowest request needs, which is the first command of a new page. */
 const WAVES = 24
 
 const FAULTS: Record<string, (site: VirtualSite, logins: Logins) => Promise<unknown>> = {
@@ -143,8 +136,8 @@ class Visitors {
 
   constructor(private readonly site: VirtualSite) {}
 
-  page(token: User, kind?: Kind['page']): Page {
-    return this.site.client({ token }, kind === 'of 0.5' ? old.connect : undefined)
+  page(token: User): Page {
+    return this.site.client({ token })
   }
 
   /** Returns a function that says whether each request has shown the user their own secret. */
@@ -197,8 +190,6 @@ itSampled(CASES, 5)(
     // Real timers stand still, so that the speed of the host cannot decide where a request waits.
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval'] })
     onTestFinished(() => void vi.useRealTimers())
-    // A client of 0.5 sends no command to a follower.
-    const kinds = TYPES.filter((kind) => kind !== 'session' || server === 'leader')
     const ticks$ = new Subject<number>()
     const logins = new Logins({
       random: seeded(seed),
@@ -233,18 +224,18 @@ itSampled(CASES, 5)(
     )
     const waves = Array.from({ length: WAVES }, (_, wave) => {
       const place = places[(5 * seed + wave) % places.length]!
-      return kinds.flatMap((kind) => {
+      return TYPES.flatMap((kind) => {
         const { page } = KINDS[kind]
         // A connection costs more than a request, so the users take turns with new pages.
         return (page ? [USERS[(seed + wave) % 2]!] : USERS).map((user) => {
-          const own = page ? visitors.page(user, page) : pages[user]
+          const own = page ? visitors.page(user) : pages[user]
           return () => visitors.ask(kind, user, own, place)
         })
       })
     })
     await site.pass(200)
     const ticking = interval(20, site.clock).subscribe(tick)
-    const points = kinds.flatMap((kind) => KINDS[kind].waits.map((point) => `${kind} ${point}`))
+    const points = TYPES.flatMap((kind) => KINDS[kind].waits.map((point) => `${kind} ${point}`))
     const emptyPoints = () => {
       const taken = new Set(visitors.requests.map(({ kind, point }) => `${kind} ${point}`))
       return points.filter((point) => !taken.has(point))
@@ -265,9 +256,7 @@ itSampled(CASES, 5)(
     // A check that takes too long has answered by then.
     await site.pass(5_200)
     site.home = site.leader
-    const last = TYPES.map((kind) =>
-      visitors.ask(kind, 'ann', visitors.page('ann', KINDS[kind].page), 'a field'),
-    )
+    const last = TYPES.map((kind) => visitors.ask(kind, 'ann', visitors.page('ann'), 'a field'))
     await site.until(() => visitors.leaks.size > 0 || last.every((isServed) => isServed()), 20_000)
     expect([...visitors.leaks]).toEqual([])
   },

@@ -11,7 +11,7 @@ import { port } from 'rxraft/transport/port'
 import { tcp } from 'rxraft/transport/tcp'
 import { expect, onTestFinished } from 'vitest'
 import { freePorts } from '../../../../tools/rig/ports.ts'
-import { headers, loadRelease, served, token, urlOf } from '../../../extensions/admin/support.ts'
+import { headers, served, token, urlOf } from '../../../extensions/admin/support.ts'
 import { ask } from '../../../kv/support.ts'
 import { kept, newDirectory, places } from '../../../extensions/replica/support.ts'
 import { eventually } from '../../../../tools/rig/eventually.ts'
@@ -21,6 +21,7 @@ import { copy, gotError, gotNotice, outcomeOf, type Remedy } from '../remedy.ts'
 import { buggy, running, Servers, sum } from '../servers.ts'
 import { headline, refusal, success, typed } from '../stores.ts'
 import { fallBehind, FORGETFUL, mailing, pause } from './consumers.ts'
+import { frozenCluster } from '../../../support/oldClusters.ts'
 
 /** Gives each of these servers an `admin()`. Requests and commands go to the first. */
 async function operated(s: Servers, ids = s.members) {
@@ -134,16 +135,15 @@ export const applications: Remedy[] = [
     },
   },
   {
-    title: 'a seal succeeds when the named server has the new release',
+    title: 'a seal succeeds when the named server runs',
     advice: { 'http seal-blocked': 'Start b with the new release, and try again' },
     async follow() {
-      const s = new Servers('ab', () => ({}), true)
-      s.cluster.releases.set('b', (await loadRelease('0.6')).engine.raft)
-      s.start('ab')
+      const { storages } = await frozenCluster('0.6', 'counter', () => ({ machine: sum }))
+      const s = new Servers('abc', (id) => ({ storage: storages.get(id)! }), true)
+      s.start('ac')
       await s.apply('a')
       const { rxraft, request } = await operated(s, 'a')
       await refusal('seal-blocked', request('/seal', {}), 409)
-      s.cluster.releases.delete('b')
       s.start('b')
       await s.have(1)
       expect(await rxraft('seal')).toContain('sealed the cluster')

@@ -1,19 +1,22 @@
 // @module-tag search
-import { pathToFileURL } from 'node:url'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import fc from 'fast-check'
 import { Table } from 'rxraft/table'
 import { describe, expect, it } from 'vitest'
 import { LATEST_LEVEL } from '../../../../lib/protocol/additions/levels/levels.ts'
 import { FLOOR } from '../../../../lib/protocol/requests/floors.ts'
 import { createApplication } from '../../../../node/machines/reducer/application.ts'
-import { released } from '../../../../tools/rig/released.ts'
+import { importReleased } from '../../../../tools/rig/released.ts'
 import { MIB, RequestLog } from './requestLog.ts'
 import { runsOf } from '../../../support/searches.ts'
+import { frozen } from '../../../support/frozen.ts'
+import { newDirectory } from '../../../extensions/replica/support.ts'
 
-const { href } = pathToFileURL(await released('node/machines/reducer/application.ts', '0.6'))
-const { createApplication: createOld } = (await import(href)) as {
-  createApplication: typeof createApplication
-}
+type Module = Record<'createApplication', typeof createApplication>
+
+const MODULE = 'node/machines/reducer/application.ts'
+const { createApplication: createOld } = await importReleased<Module>(MODULE)
 
 const TEXT = 'x'.repeat(MIB)
 const times = <T>(length: number, make: (i: number) => T): T[] =>
@@ -104,19 +107,34 @@ describe('the bound of 16 MiB', () => {
     expect(['graph', 'trap'].map((name) => isKept(log, log.visit(name)))).toEqual([true, true])
   })
 
-  it.each([
-    ['today', createApplication],
-    ['0.6', createOld],
-  ])('holds for the tables in a snapshot of %s, and keeps the results behind them', (_, create) => {
-    const rows = (name: string) => pairs().map(([key, text]) => [`${name}/${key}`, text] as const)
-    const log = new RequestLog((name) => name && Table.from(rows(name)), create)
-    log.app.facts.seal = create === createOld ? 5 : LATEST_LEVEL
-    const [sessions, last] = [times(17, (i) => log.visit(String(i))), log.visit()]
-    expect(log.restart() > 16 * MIB).toBe(create === createOld)
-    expect(sessions.filter((session) => isKept(log, session))).toHaveLength(15)
-    expect(log.send(sessions[16]!, 0)).toBe('succeeded')
-    expect(log.send(last, 0)).toMatchObject({ result: '' })
-  })
+  it.each(['today', '0.6'] as const)(
+    'holds for the tables in a snapshot of %s, and keeps the results behind them',
+    async (release) => {
+      const rows = (name: string) => pairs().map(([key, text]) => [`${name}/${key}`, text] as const)
+      const resultOf = (name: string) => name && Table.from(rows(name))
+      function write(directory: string, level: number, create = createApplication) {
+        const log = new RequestLog(resultOf, create)
+        log.app.facts.seal = level
+        const [sessions, last] = [times(17, (i) => log.visit(String(i))), log.visit()]
+        writeFileSync(join(directory, 'snapshot'), log.snapshot())
+        return { sessions, last }
+      }
+      const ofToday = (directory: string) => ({ directory, value: write(directory, LATEST_LEVEL) })
+      const { directory, value } =
+        release === 'today'
+          ? ofToday(newDirectory())
+          : await frozen(release, 'kept-tables', async ({ directory, load }) =>
+              write(directory, 5, (await load<Module>(MODULE)).createApplication),
+            )
+      const [{ sessions, last }, snapshot] = [value, readFileSync(join(directory, 'snapshot'))]
+      const log = new RequestLog(resultOf)
+      log.restore(snapshot, last + 1)
+      expect(snapshot.length > 16 * MIB).toBe(release === '0.6')
+      expect(sessions.filter((session) => isKept(log, session))).toHaveLength(15)
+      expect(log.send(sessions[16]!, 0)).toBe('succeeded')
+      expect(log.send(last, 0)).toMatchObject({ result: '' })
+    },
+  )
 })
 
 it('acknowledged results leave nothing in a snapshot, and a request that was left out is still applied', () => {
@@ -145,7 +163,7 @@ it('a floor ends the earlier requests that were never applied, and keeps the res
   expect(log.applied).toEqual(['first', 'floor'])
 })
 
-it('any log gives the same state as in 0.6, also with floors, whichever results are dropped and whichever release reads a snapshot', () => {
+it('any log gives the same state as in 0.9, also with floors, whichever results are dropped and whichever release reads a snapshot', () => {
   // This counts as 6 MiB, and takes no time to store, because a symbol cannot be.
   const large = [Symbol(), TEXT.repeat(6)]
   const resultOf = (command: string) => (command.endsWith('large') ? large : command)

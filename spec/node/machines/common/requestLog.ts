@@ -15,6 +15,8 @@ import { requests } from '../../../operators/support.ts'
 
 export const MIB = 2 ** 20
 
+const CHUNK = MIB / 4
+
 /** Applies requests entry by entry. The state lists the commands that have succeeded. */
 export class RequestLog {
   app: Application<undefined, readonly string[]>
@@ -57,20 +59,36 @@ export class RequestLog {
 
   /** Goes on from a snapshot, and returns its size. */
   restart(create = createApplication): number {
-    const { position, next } = this.app.capture()
-    const mark = { ...position, members: initialConfiguration(['a']) }
-    this.app = this.#start(create)
-    let [offset, isDone] = [0, false]
-    const restore = (bytes: Uint8Array, isLast: boolean): void => {
-      this.app.restore({ mark, offset, bytes, isLast })
-      offset += bytes.length
-      isDone = isLast
-    }
+    const bytes = this.snapshot()
+    this.restore(bytes, this.#index, create)
+    return bytes.length
+  }
+
+  snapshot(): Buffer {
+    const { next } = this.app.capture()
+    const chunks: Buffer[] = []
+    let isDone = false
     while (!isDone)
-      next(restore, (error) => {
-        throw error
-      })
-    return offset
+      next(
+        (bytes, isLast) => void (chunks.push(Buffer.from(bytes)), (isDone = isLast)),
+        (error) => {
+          throw error
+        },
+      )
+    return Buffer.concat(chunks)
+  }
+
+  restore(snapshot: Uint8Array, index: number, create = createApplication): void {
+    const mark = { index, term: 1, members: initialConfiguration(['a']) }
+    this.app = this.#start(create)
+    this.#index = index
+    for (let offset = 0; offset < snapshot.length; offset += CHUNK) {
+      const [bytes, isLast] = [
+        snapshot.subarray(offset, offset + CHUNK),
+        offset + CHUNK >= snapshot.length,
+      ]
+      this.app.restore({ mark, offset, bytes, isLast })
+    }
   }
 
   #apply(batch: Batch): EntryResult {

@@ -1,4 +1,4 @@
-import { mkdirSync, rmSync } from 'node:fs'
+import { readFileSync, writeFileSync, mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import {
@@ -19,12 +19,18 @@ import { existingDatabase, type Database, type SqliteContext } from 'rxraft/mach
 import { recoverCluster } from 'rxraft/storage/file'
 import { network } from 'rxraft/transport/memory'
 import { eventually } from '../../../../tools/rig/eventually.ts'
-import * as today from './library.ts'
 import { positionsOf } from '../../../support/positions.ts'
+import * as today from '../../../../tools/rig/library.ts'
+import type { Library } from '../../../../tools/rig/released.ts'
+import { frozenInto } from '../../../support/frozen.ts'
+import { SMALL } from '../../../support/oldClusters.ts'
 
-export type Library = typeof today
 export type Kind = 'reducer' | 'SQLite'
 export type Node = RaftNode<string, string, null, number>
+
+interface OldNode {
+  consumers(): Record<string, number>
+}
 
 /** The clock stands still, so a leader writes one stamp for many commands. */
 export const NOW = 5_000
@@ -46,8 +52,9 @@ const reducer = (version: number) => ({
 
 const count = (db: Pick<Database, 'get'>) => db.get<{ n: number }>('select count(*) n from t')!.n
 
-const database = ({ sqlite }: Library, path: string, version: number) =>
-  sqlite(path, {
+const database = (library: Library, path: string, version: number) =>
+  library.sqlite(path, {
+    ...(library !== today && { driver: 'libsql' }),
     migrations: ['create table t (v)', 'create table u (v)'].slice(0, version),
     apply: (db, command: string, context) => {
       db.run('insert into t values (?)', command)
@@ -100,7 +107,7 @@ export class Journey {
       id,
       members: id === 'b' ? [] : [id],
       machine: machine as ReturnType<typeof reducer>,
-      storage: library.file(this.path(id, 'log'), id === 'new' ? {} : { cluster }),
+      storage: library.file(this.path(id, 'log'), id === 'new' ? SMALL : { ...SMALL, cluster }),
       transport: this.#network.join(id),
       now: () => NOW,
       fingerprintEntries: 2,
@@ -115,20 +122,21 @@ export class Journey {
     return node
   }
 
-  /** The release `first` begins the cluster, and so decides its level. */
-  async gather(library = today, first = library): Promise<Node> {
-    let a = await this.start('a', { library: first, version: 1 })
+  async gather(library = today): Promise<Node> {
+    let a = await this.start('a', { library, version: 1 })
+    const position = () =>
+      (library === today ? positionsOf(a) : (a as unknown as OldNode).consumers())['mailer']!
     const mailer = a.consume('mailer', () => undefined).subscribe()
     await a.apply('sent')
     await a.ready()
     const { appliedIndex } = await firstValueFrom(a.status$)
-    await eventually(() => positionsOf(a)['mailer']! >= appliedIndex)
+    await eventually(() => position() >= appliedIndex)
     mailer.unsubscribe()
     a = await this.start('a', { library })
     await a.ready()
     this.request = { session: await firstValueFrom(a.session()), sequence: 0, lowest: 0 }
     this.owned = a.tools?.openSession && (await firstValueFrom(a.tools.openSession('ann')))
-    this.position = positionsOf(a)['mailer']!
+    this.position = position()
     const once$ = a.propose('once', { request: this.request })
     await Promise.all([lastValueFrom(once$), lastValueFrom(once$)])
     await a.apply('throws').catch(String)
@@ -138,16 +146,29 @@ export class Journey {
     return a
   }
 
+  /** Takes what 101af34 has gathered: the directory of `a`, and a backup. */
+  async inherit(): Promise<void> {
+    const facts = await frozenInto(this.root, '101af34', `facts-${this.kind}`, async (old) => {
+      const journey = new Journey(this.kind, old.directory)
+      const a = await journey.gather(old.library)
+      writeFileSync(join(old.directory, 'backup'), await buffer(a.backup()))
+      await a.stop({ snapshot: true })
+      const { request, position, failedAt } = journey
+      return { request, position, failedAt }
+    })
+    Object.assign(this, facts)
+  }
+
   /** Does this fingerprint come from before the way? Only a replay takes the early ones again. */
   hasTravelled(index: number, node: Node): boolean {
     return index <= this.failedAt || !this.#fingerprinted.get(node)!.has(index)
   }
 
   /** `b` gets the state of `a` as a snapshot. */
-  async addB(library = today): Promise<Node> {
+  async addB(): Promise<Node> {
     const a = this.node('a')
     await lastValueFrom(a.snapshot())
-    const b = await this.start('b', { library })
+    const b = await this.start('b')
     await this.asLeader(a, a.change({ voters: ['b'] }).pipe(untilDone()))
     await b.ready()
     return b
@@ -177,7 +198,7 @@ export class Journey {
   }
 }
 
-/** Each way ends at the server that the state has reached. `old` is the release 101af34. */
+/** Each way ends at the server that the state has reached. */
 export const WAYS = {
   replay: async (journey) => (await journey.gather(), journey.start('a')),
   'own snapshot': async (journey) => {
@@ -212,19 +233,17 @@ export const WAYS = {
     await recoverCluster(journey.path('a', 'log'), { id: 'a', cluster: 'second' })
     return journey.start('a', { cluster: 'second' })
   },
-  'directory of 101af34': async (journey, old) => {
-    await (await journey.gather(old)).stop({ snapshot: true })
-    return journey.start('a')
+  'directory of 101af34': async (journey) => (await journey.inherit(), journey.start('a')),
+  'backup of 101af34': async (journey) => {
+    await journey.inherit()
+    return journey.restore({ backup: readFileSync(journey.path('', 'backup')) })
   },
-  'backup of 101af34': async (journey, old) =>
-    journey.restore({ backup: await buffer((await journey.gather(old)).backup()) }),
-  'snapshot from 101af34': async (journey, old) => (await journey.gather(old), journey.addB()),
-  'snapshot for 101af34': async (journey, old) => {
-    await journey.gather(today, old)
-    await journey.addB(old)
-    return journey.start('b')
+  'snapshot from 101af34': async (journey) => {
+    await journey.inherit()
+    await (await journey.start('a')).ready()
+    return journey.addB()
   },
-} satisfies Record<string, (journey: Journey, old: Library) => Promise<Node>>
+} satisfies Record<string, (journey: Journey) => Promise<Node>>
 
 /** A server may be too slow to catch up within an election timeout. */
 const untilDone = <T>() => retry<T>({ delay: 20 })

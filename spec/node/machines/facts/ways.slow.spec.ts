@@ -1,6 +1,3 @@
-import { copyFileSync, mkdirSync, symlinkSync } from 'node:fs'
-import { join, resolve } from 'node:path'
-import { fileURLToPath, pathToFileURL } from 'node:url'
 import {
   catchError,
   concat,
@@ -20,25 +17,13 @@ import { beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { LATEST_LEVEL } from '../../../../lib/protocol/additions/levels/levels.ts'
 import type { Facts } from '../../../../node/machines/common/facts.ts'
 import { temporaryDirectories } from '../../../adapters/storage/directories.ts'
-import { released } from '../../../../tools/rig/released.ts'
 import { levelOf } from '../../../support/levelOf.ts'
-import { Journey, NOW, WAYS, type Kind, type Library, type Node } from './journeys.ts'
+import { Journey, NOW, WAYS, type Kind, type Node } from './journeys.ts'
 import { positionsOf } from '../../../support/positions.ts'
 
 // Every fact against every way on which a state travels. docs/internals/facts.md has the same table.
 
 const newDirectory = temporaryDirectories()
-
-/** The bundle looks for the driver of SQLite beside itself. */
-async function release(): Promise<Library> {
-  const directory = newDirectory()
-  mkdirSync(directory, { recursive: true })
-  const bundle = await released(fileURLToPath(new URL('library.ts', import.meta.url)), '101af34')
-  copyFileSync(bundle, join(directory, 'old.mjs'))
-  symlinkSync(resolve('node_modules'), join(directory, 'node_modules'), 'junction')
-  return (await import(pathToFileURL(join(directory, 'old.mjs')).href)) as Library
-}
-const old = await release()
 
 type Way = keyof typeof WAYS
 /** Only another release shows the versions of parts: `spec/node/combine/storedVersions.spec.ts` has their ways. */
@@ -133,7 +118,7 @@ const OLD = {
 }
 
 /** What each way may lose. */
-const LOST: Record<Way, (kind: Kind) => Partial<Seen>> = {
+const LOST: Record<Way, () => Partial<Seen>> = {
   replay: () => ({}),
   'own snapshot': () => ({}),
   'installed snapshot': () => NO_LOG,
@@ -145,11 +130,6 @@ const LOST: Record<Way, (kind: Kind) => Partial<Seen>> = {
   'directory of 101af34': () => OLD,
   'backup of 101af34': () => ({ ...NEW_CLUSTER, ...NO_OUTBOX }),
   'snapshot from 101af34': () => ({ ...NO_LOG, ...OLD }),
-  'snapshot for 101af34': (kind) => ({
-    ...NO_LOG,
-    seal: 1,
-    ...(kind === 'SQLite' && NO_OUTBOX),
-  }),
 }
 
 const KINDS: readonly Kind[] = ['reducer', 'SQLite']
@@ -160,7 +140,7 @@ const rows = KINDS.flatMap((kind) =>
 async function travel(kind: Kind, way: Way): Promise<Seen> {
   const journey = new Journey(kind, newDirectory())
   try {
-    return await look(journey, await WAYS[way](journey, old))
+    return await look(journey, await WAYS[way](journey))
   } finally {
     await journey.stop()
   }
@@ -180,7 +160,7 @@ describe.each(rows)('%s: %s', (kind, way) => {
   const expected = {
     ...WHOLE,
     ...(kind === 'reducer' && { changes: undefined }),
-    ...LOST[way](kind),
+    ...LOST[way](),
   }
   // A journey that hangs then costs one timeout, and not one for each fact.
   let seen: Seen

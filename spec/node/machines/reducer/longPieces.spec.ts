@@ -5,7 +5,7 @@ import { ChangedInPlace } from '../../../../lib/codec/changedInPlace.ts'
 import type { Spare } from '../../../../lib/codec/longPieces.ts'
 import { encodePiece, type PieceDecoder } from '../../../../lib/codec/statePieces.ts'
 import { ChunkDecoder, ChunkEncoder } from '../../../../node/machines/reducer/chunks.ts'
-import { released } from '../../../../tools/rig/released.ts'
+import { importReleased } from '../../../../tools/rig/released.ts'
 
 const CHUNK = 256 * 1024
 
@@ -93,10 +93,10 @@ describe.each(Object.entries(STATES))('%s', (_, make) => {
     }
   })
 
-  it('is restored by 0.8 from a snapshot without room', async () => {
-    const old = (await import(await released('lib/codec/statePieces.ts', '0.8'))) as {
-      PieceDecoder: typeof PieceDecoder
-    }
+  it('is restored by 0.9 from a snapshot without room', async () => {
+    const old = await importReleased<{ PieceDecoder: typeof PieceDecoder }>(
+      'lib/codec/statePieces.ts',
+    )
     const [state, decoder, pieces] = [make(), new old.PieceDecoder(), [] as unknown[]]
     const bytes = encode(state, ROOMS.none)
     for (let at = 0; at < bytes.length; at += 4 + bytes.readUInt32LE(at))

@@ -1,19 +1,20 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
-import { fileURLToPath, pathToFileURL } from 'node:url'
+import { pathToFileURL } from 'node:url'
 import { ClassicLevel } from 'classic-level'
-import { filter, firstValueFrom, lastValueFrom } from 'rxjs'
+import { firstValueFrom, lastValueFrom } from 'rxjs'
 import { raft, type DurableMachine, type Storage } from 'rxraft'
 import type * as entry from 'rxraft/machine/sqlite'
-import { file, waitForDirectory } from 'rxraft/storage/file'
+import { file } from 'rxraft/storage/file'
 import { level } from 'rxraft/storage/level'
 import { lmdb } from 'rxraft/storage/lmdb'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import type * as library from '../../../e2e/library.ts'
-import { released } from '../../../../tools/rig/released.ts'
+import { RELEASES } from '../../../../tools/rig/released.ts'
 import { newDirectory } from '../../../extensions/replica/support.ts'
 import { ALL, booking, changed, first, renamed, type Shop } from './releases.ts'
+import { frozen } from '../../../support/frozen.ts'
+import { runOld } from '../../../support/oldClusters.ts'
 
 const OPTIONS = { id: 'a', log: false } as const
 const SOLD = { '1A': 'ada' }
@@ -127,33 +128,18 @@ describe.each(['this thread', 'a worker thread'])('SQLite in %s', (thread) => {
   })
 })
 
-it.each(['0.1', '0.2', '101af34', '620b42d', '0.4', '0.6', '0.7', '0.8'] as const)(
-  'a directory of %s opens with its failures, is checked from then on, and can go back',
+it.each(RELEASES)(
+  'a directory of %s opens with its failures, and is checked from then on',
   async (release) => {
-    const path = await released(
-      fileURLToPath(new URL('../../../e2e/library.ts', import.meta.url)),
-      release,
+    const { directory } = await frozen(release, 'failed-booking', (old) =>
+      runOld(old, 'a', { machine: first }, async (a) => {
+        for (const command of sale.commands) await lastValueFrom(a.propose(command)).catch(String)
+      }),
     )
-    const old = (await import(pathToFileURL(path).href)) as typeof library
-    const directory = newDirectory()
-    async function runOld(...seats: string[]): Promise<unknown> {
-      await waitForDirectory(directory)
-      const node = old.raft({ ...OPTIONS, machine: first, storage: old.file(directory, small) })
-      const running = node.connect()
-      await firstValueFrom(node.leader$.pipe(filter(Boolean)))
-      for (const seat of seats)
-        await lastValueFrom(node.propose(booking(seat))).catch(() => undefined)
-      const state = await firstValueFrom(node.query(ALL))
-      running.unsubscribe()
-      await waitForDirectory(directory)
-      return state
-    }
-    await runOld('1A', '1A', '2B')
-    for (let start = 0; start < 2; start++)
-      expect(await run(first, file(directory, small))).toEqual(BOTH)
-    expect(await run(renamed, file(directory, small))).toMatchObject(failed)
-    const all = { ...BOTH, '3C': 'ada' }
-    expect(await runOld('2B', '3C')).toEqual(all)
-    expect(await run(first, file(directory, small))).toEqual(all)
+    const storage = () => file(join(directory, 'a'), small)
+    for (let start = 0; start < 2; start++) expect(await run(first, storage())).toEqual(BOTH)
+    expect(await run(renamed, storage())).toMatchObject(failed)
+    const commands = [booking('2B'), booking('3C')]
+    expect(await run(first, storage(), { commands })).toEqual({ ...BOTH, '3C': 'ada' })
   },
 )

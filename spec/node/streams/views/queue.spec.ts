@@ -1,10 +1,8 @@
-import { map, merge, noop, take, type Observable } from 'rxjs'
-import { combine, raft, type Machine } from 'rxraft'
+import { noop, take, type Observable } from 'rxjs'
+import { combine, type Machine } from 'rxraft'
 import { coordination, enqueue } from 'rxraft/coordination'
 import { describe, expect, it, vi } from 'vitest'
 import { liveAnswers } from '../../../../adapters/client/serve/liveAnswers.ts'
-import { released } from '../../../../tools/rig/released.ts'
-import { VirtualCluster } from '../../../support/virtualCluster.ts'
 import { Servers } from '../../machines/durable/support.ts'
 import { account, collect, upTo } from '../support.ts'
 import { lone } from './support.ts'
@@ -247,37 +245,4 @@ it('a live query tells all contents apart, and emits no equal one', () => {
   const seen = collect(node.liveQuery(null))
   upTo(2 * results().length - 1).forEach(() => write(1))
   expect(seen).toEqual(results())
-})
-
-it('views emit in the same frames as in release 0.6', async () => {
-  const draw = (create: typeof raft, options: object) => {
-    const servers = new VirtualCluster<number, number, number, number, number>()
-    const marbles: unknown[][] = []
-    const watch = (node: Node) => {
-      const all$ = merge(
-        node.select(String),
-        node.liveQuery(0),
-        node.liveQuery(1),
-        node.commits$.pipe(map(({ index }) => [index])),
-      )
-      marbles.push(collect(all$, (value) => [servers.clock.now(), value]))
-    }
-    for (const [i, id] of [...'abc'].entries()) {
-      servers.releases.set(id, create)
-      watch(
-        servers.restart(id, { machine: sum, members: [...'abc'], random: () => i / 3, ...options }),
-      )
-    }
-    servers.pass(500)
-    for (const gap of [0, 1, 1, 1, 2, 5, 0, 0, 1, 3, 50]) {
-      servers.node('a').submit(1, { applied: () => watch(servers.node('a')), failed: noop })
-      watch(servers.node('b'))
-      servers.pass(gap)
-    }
-    servers.stop()
-    return marbles
-  }
-  const old = (await import(await released('node/main.ts', '0.6'))) as { raft: typeof raft }
-  const expected = draw(old.raft, {})
-  for (const pureQueries of [false, true]) expect(draw(raft, { pureQueries })).toEqual(expected)
 })

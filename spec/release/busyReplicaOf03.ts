@@ -1,3 +1,0 @@
-import { takeOrders } from './busyReplica.ts'
-
-await takeOrders()
