@@ -22,7 +22,7 @@ import { pageRules } from './access/ownNames.ts'
 import { revokeRequests } from './access/revocation.ts'
 import { formatAddress, type Member } from '../extensions/admin/addresses.ts'
 import { archiveStore } from './archive.ts'
-import { CoordinationGate } from './coordination/gate.ts'
+import { coordinateFromFirstUse } from './coordination/firstUse.ts'
 import { LogClock } from './store/clock.ts'
 import { Contacts } from '../extensions/admin/monitoring/contacts.ts'
 import { expireKeys } from './store/expiry.ts'
@@ -100,16 +100,9 @@ export function checkOptions(options: ServeOptions): void {
     ? raft({ ...engineOptions(options), id: 'a' })
     : fixedNode(options, options.members)
   const security = createHttpSecurity(options, () => undefined)
-  const gate = new CoordinationGate()
   void archiveStore(node, options)
   try {
-    void serveStoreClients(
-      node,
-      new ChangeBuffer(node),
-      new Server(),
-      { ...options, gate },
-      security,
-    )
+    void serveStoreClients(node, new ChangeBuffer(node), new Server(), options, security)
   } catch (error) {
     throw error instanceof ConfigError ? forClients(error) : error
   }
@@ -131,7 +124,7 @@ function run(options: ServeOptions, launch: Launch): Observable<ServerLine> {
         return id
       },
     })
-    const parts = { limits, gate: new CoordinationGate() }
+    const parts = { limits }
     const observer = {
       next: (line: LogLine) => subscriber.next({ ...record(line), server: id }),
       error: (cause: unknown) => {
@@ -162,9 +155,9 @@ function startServices(
   options: ServeOptions,
   { next, error }: Observer<LogLine>,
 ): Subscription {
-  const { node, watched, monitor, limits, gate } = parts
+  const { node, watched, monitor, limits } = parts
   const running = new Subscription()
-  running.add(gate.start(node))
+  running.add(coordinateFromFirstUse(node))
   const changes = new ChangeBuffer(node, limits.sizes.changes)
   const clock = new LogClock(node)
   const contacts = new Contacts(watched)
@@ -204,7 +197,7 @@ function startServices(
   running.add(expireKeys(node, clock).subscribe({ error: () => undefined }))
   running.add(writeMembershipMarker(node, options.data).subscribe({ next, error: () => undefined }))
   running.add(
-    serveStoreClients(node, changes, server, { ...options, limits, gate }, security).subscribe({
+    serveStoreClients(node, changes, server, { ...options, limits }, security).subscribe({
       next,
       error,
     }),

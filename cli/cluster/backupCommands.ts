@@ -1,7 +1,6 @@
 import type { Command } from 'commander'
 import { messageOf, verifyBackup, type BackupSize, type BackupSummary } from 'rxraft'
 import type { Write } from '../directory/files.ts'
-import { HttpError } from '../../extensions/admin/httpClient/httpRequest.ts'
 import { formatBytes } from '../../extensions/admin/overview/view/format.ts'
 import { clientCommand, print, request, type ClientCommandOptions } from '../cliClient.ts'
 import type { Io } from '../io.ts'
@@ -54,10 +53,7 @@ async function download(flags: BackupFlags, write: Write, io: Io): Promise<Backu
       },
     },
     flags,
-  ).catch((error: unknown) => {
-    if (!(error instanceof HttpError) || error.code !== 'unknown-path') throw error
-    throw new Error("servers of version 0.1 make no backups: upgrade one, or use 'rxraft export'")
-  })
+  )
   if (summary === undefined) throw new Error('no backup came: use the --http address of a server')
   return summary
 }

@@ -1,15 +1,8 @@
 import {
-  catchError,
-  defer,
   exhaustMap,
   filter,
   firstValueFrom,
-  interval,
   map,
-  merge,
-  mergeMap,
-  of,
-  tap,
   throwError,
   timeout,
   timer,
@@ -19,18 +12,14 @@ import type { Credentials } from '../../extensions/admin/access/credentials.ts'
 import {
   clusterStatus,
   type ServerStatus,
-  type StatusBody,
 } from '../../extensions/admin/httpClient/clusterStatus.ts'
-import { HttpError, jsonIn } from '../../extensions/admin/httpClient/httpRequest.ts'
-import { messagesOf } from '../../extensions/admin/overview/gather.ts'
 import { eventsFrom } from '../../extensions/admin/overview/gather/reportsFrom.ts'
 import type { Message, Overview } from '../../extensions/admin/overview/overview.ts'
-import { KEEP_ALIVE_INTERVAL } from '../../extensions/admin/overview/silence.ts'
 import type { ClusterView } from '../../extensions/admin/overview/view.ts'
 import type { Claim } from '../../extensions/admin/overview/view/clusters.ts'
 import { viewOf } from '../../extensions/admin/overview/viewOf.ts'
 import { watchOverview } from '../../extensions/admin/overview/watchOverview.ts'
-import { request, type ClientCommandOptions } from '../cliClient.ts'
+import type { ClientCommandOptions } from '../cliClient.ts'
 
 /** Milliseconds until every member must have reported, or must have been found silent. */
 const FIRST_VIEW_TIMEOUT = 10_000
@@ -73,32 +62,4 @@ export const isComplete = ({ by, servers }: Overview): boolean =>
 const messagesAt = (server: string, credentials: Credentials): Observable<Message | undefined> =>
   eventsFrom(server, credentials, '/overview').pipe(
     map(({ data }) => (data === '' ? undefined : (JSON.parse(data) as Message))),
-    catchError((error: unknown) =>
-      error instanceof HttpError && error.status === 404
-        ? gatherFor(server, credentials)
-        : throwError(() => error),
-    ),
   )
-
-/** Asks each member in place of a server of version 0.1.0, which gathers nothing. */
-function gatherFor(server: string, credentials: Credentials): Observable<Message | undefined> {
-  const options = { servers: [server], credentials, retryFor: 0 }
-  return defer(() => request({ method: 'GET', path: '/status' }, options)).pipe(
-    map((response) => jsonIn<StatusBody>(response)),
-    mergeMap(({ id, members }) => {
-      const own$ = messagesOf({ id, role: 'voter', http: server }, credentials).pipe(
-        tap((message) => {
-          const known = message.type === 'report' ? (message.report.facts?.members ?? members) : []
-          if (JSON.stringify(known) !== JSON.stringify(members))
-            throw new Error(`${server} has stopped, or the members have changed`)
-        }),
-      )
-      return merge(
-        of<Message>({ type: 'hello', by: id, at: Date.now() }),
-        own$,
-        ...members.filter((it) => it.id !== id).map((it) => messagesOf(it, credentials)),
-        interval(KEEP_ALIVE_INTERVAL).pipe(map(() => undefined)),
-      )
-    }),
-  )
-}

@@ -14,11 +14,7 @@ import {
   type JobList,
   type ScheduleList,
 } from '../../extensions/admin/coordination/columns.ts'
-import {
-  HttpError,
-  jsonIn,
-  type HttpRequest,
-} from '../../extensions/admin/httpClient/httpRequest.ts'
+import { jsonIn, type HttpRequest } from '../../extensions/admin/httpClient/httpRequest.ts'
 import {
   clientCommand,
   integerOption,
@@ -228,19 +224,9 @@ async function ask<T>(
   params: Record<string, string>,
   flags: ClientCommandOptions,
 ): Promise<T> {
-  try {
-    return jsonIn<T>(
-      await request({ method, path: `${path}?${new URLSearchParams(params).toString()}` }, flags),
-    )
-  } catch (cause) {
-    if (!(cause instanceof HttpError && cause.code === 'unknown-path')) throw cause
-    if (path.endsWith('-all') || path.startsWith('/schedules'))
-      throw new Error('the server is too old for this command: upgrade it', { cause })
-    throw new Error(
-      'the server runs version 0.1, which has no jobs, schedules or locks: upgrade it',
-      { cause },
-    )
-  }
+  return jsonIn<T>(
+    await request({ method, path: `${path}?${new URLSearchParams(params).toString()}` }, flags),
+  )
 }
 
 export function formatTable<T>(columns: readonly Column<T>[], rows: readonly T[]): string {

@@ -57,7 +57,6 @@ async function filesOf(
         TIMEOUT + seconds * 1000,
         credentials,
       )
-      if (response.status === 404) return { name, error: 'the server runs an earlier version' }
       if (response.status !== 200) throw new HttpError(response)
       return { name, bytes: response.body }
     } catch (error) {

@@ -1,6 +1,5 @@
 import type { Command } from 'commander'
 import type { Sealed } from '../../extensions/admin/http/sealRoute.ts'
-import { clusterStatus } from '../../extensions/admin/httpClient/clusterStatus.ts'
 import { HttpError, jsonIn } from '../../extensions/admin/httpClient/httpRequest.ts'
 import { requestWithRetry } from '../../extensions/admin/httpClient/requestWithRetry.ts'
 import { formatCorrections } from '../../extensions/admin/overview/view/level.ts'
@@ -31,14 +30,7 @@ async function seal(level: number | undefined, flags: ClientCommandOptions): Pro
     { ...flags, timeout: TIMEOUT },
   )
   if (response.status < 400) return jsonIn<Sealed>(response)
-  // An application answers an unknown path itself, so only the status tells an old server from a wrong address.
-  const [asked] =
-    response.status === 404 ? await clusterStatus([response.server], flags.credentials) : []
-  if (asked?.status === undefined) throw new HttpError(response)
-  throw new Error(
-    `the seal changed nothing, because the server at ${response.server} runs rxraft 0.7 or earlier, ` +
-      'which lacks this command. Upgrade all servers, and try again',
-  )
+  throw new HttpError(response)
 }
 
 function formatSealed({ level, before, keepsOut, corrections }: Sealed): string {

@@ -1,7 +1,6 @@
 import type { Command } from 'commander'
-import { UpgradeBlocked, type Verification } from 'rxraft'
-import { clusterStatus } from '../../extensions/admin/httpClient/clusterStatus.ts'
-import { HttpError, jsonIn } from '../../extensions/admin/httpClient/httpRequest.ts'
+import type { Verification } from 'rxraft'
+import { jsonIn } from '../../extensions/admin/httpClient/httpRequest.ts'
 import { printable } from '../../extensions/admin/printable.ts'
 import {
   clientCommand,
@@ -70,25 +69,9 @@ export function addStateCommands(program: Command, io: Io, exit: (status: number
         { version: to },
         flags,
         STATE_SECONDS,
-      ).catch(async (error: unknown) => {
-        throw (await blockedAtOldRelease(error, to, flags)) ?? error
-      })
+      )
       print(io, flags, result, ({ version }) => `version ${version} is in force`)
     })
-}
-
-/** A server of 0.7 or earlier calls a version invalid that it lacks, although its status shows a member that has it. */
-async function blockedAtOldRelease(
-  error: unknown,
-  to: number | undefined,
-  { servers, credentials }: ClientCommandOptions,
-): Promise<UpgradeBlocked | undefined> {
-  if (to === undefined || !(error instanceof HttpError) || error.code !== 'bad-body') return
-  const all = await clusterStatus(servers, credentials)
-  const known = all.find(({ status }) => status)?.status?.versions ?? {}
-  const lacking = Object.keys(known).filter((id) => known[id]! < to)
-  const isMixed = lacking.length > 0 && lacking.length < Object.keys(known).length
-  return isMixed ? new UpgradeBlocked(to, lacking.sort(), known) : undefined
 }
 
 async function post<T>(

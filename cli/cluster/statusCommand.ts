@@ -78,9 +78,6 @@ async function viewAt(
   // The view is up to a second old, and must not advise a seal that has just been set.
   const newest = Math.max(...all.map(({ status }) => status?.level ?? -1))
   const level = newest > (view.level?.level ?? -1) ? { level: newest, seal: undefined } : view.level
-  // The sentence says since when, which servers of version 0.1.0 do not know.
-  const knowsPast = all.every(({ status }) => status === undefined || status.version !== undefined)
-  if (!knowsPast) return { level, health: { ...health, detail: [] } }
   const trouble = health.level === 'outage' ? [] : await troubleWithJobs({ ...flags, servers })
   return { level, health: { ...health, detail: [...health.detail, ...trouble] } }
 }
@@ -100,7 +97,6 @@ function formatServer({ server, status, error }: ServerStatus): string {
   const { id, term, commitIndex, appliedIndex, lastIndex, members, difference, waiting } = status
   const isWitness = members.some((member) => member.id === id && member.role === 'witness')
   const role = isWitness ? 'witness' : status.role
-  // Servers of version 0.1.0 do not send `isCaughtUp`.
   const doubt =
     status.isCaughtUp === false && !difference ? '; does not know yet what is committed' : ''
   const indexes = `applied ${appliedIndex}, committed ${commitIndex}, last ${lastIndex}`

@@ -588,9 +588,9 @@ export interface Topics {
 
 export interface Topic<T extends keyof Topics = keyof Topics> extends Named {
   readonly type: T
-  /** For `process`: a hang-up is no evidence of a death if a proxy may have caused it. Servers up to 0.6 ignore this. */
+  /** For `process`: a hang-up is no evidence of a death if a proxy may have caused it. */
   readonly needsProof?: boolean
-  /** For `queue`: the workers know `isAmongFew`. Those up to 0.7 do not. */
+  /** For `queue`: servers of 0.9 send `isAmongFew` only with this. */
   readonly knowsFew?: boolean
 }
 

@@ -47,10 +47,6 @@ export const clientService = (
       typeof prefix === 'string'
         ? (lackOf(caller, { role: 'read', keys: prefix }) ?? true)
         : 'a prefix should be a string',
-    // Its session is an entry in the log, which a reader must not write.
-    oldClient: (kind, caller) => kind !== 'command' || (lackOf(caller, { role: 'write' }) ?? true),
-    // It may be the session of a client with another prefix.
-    oldSession: (caller) => lackOf(caller, { role: 'write', keys: '' }) ?? true,
   },
   results: resultCodec(),
   watch: (prefix) => ({

@@ -11,11 +11,10 @@ import {
   timeout,
   type Observable,
 } from 'rxjs'
-import { messageOf, NotLeader, Timeout, type Leader, type RaftError } from 'rxraft'
-import { UpgradeNeeded } from '../coordination/gate.ts'
-import { OverLimit } from '../limits/limits.ts'
-import { askForVersions, askOldLeader, type CheckParts } from './oldLeader.ts'
+import { NotLeader, Timeout, type Leader, type RaftError } from 'rxraft'
+import { type Limits, OverLimit } from '../limits/limits.ts'
 import { answerFollowers, askLeader, type Restrictions } from './restrictions.ts'
+import type { StoreNode } from '../store/types.ts'
 
 /** Milliseconds after which a follower with commands asks again. A server near its limit measures as often. */
 const REFRESH_AGE = 50
@@ -32,31 +31,32 @@ export type Decision = Refusal | Promise<Refusal>
 export const afterDecision = <T>(decision: Decision, next: (refusal: Refusal) => T) =>
   (decision instanceof Promise ? decision.then(next) : next(decision)) as T | Promise<Awaited<T>>
 
+interface CheckParts {
+  readonly node: StoreNode
+  readonly limits: Pick<Limits, 'refusal'> | undefined
+}
+
 /** What this server knows of the current leader. */
 interface Contact {
   readonly leader: Leader
-  takesDatagrams?: true
   latest?: { readonly restrictions: Restrictions; readonly at: number }
   reply?: Promise<Restrictions | RaftError> | undefined
 }
 
 /**
- * The checks that need to hear all members, as only the leader does. The leader does not check forwarded commands, so a
+ * The check that needs to hear all members, as only the leader does. The leader does not check forwarded commands, so a
  * follower asks it first. All commands of a moment share one question.
  */
 export class LeaderChecks {
   #contact: Contact | undefined
-  #versions: Promise<unknown> | undefined
 
   constructor(private readonly parts: CheckParts) {}
 
   /** Follows the leader, and replies to followers, while it is subscribed to. */
   run(): Observable<unknown> {
-    const { node, gate, limits } = this.parts
+    const { node, limits } = this.parts
     const own = (): Restrictions | undefined =>
-      this.#leads
-        ? { space: limits?.refusal()?.message, coordination: gate.obstacle(node) }
-        : undefined
+      this.#leads ? { space: limits?.refusal()?.message } : undefined
     return merge(
       node.leader$.pipe(tap((leader) => (this.#contact = leader && { leader }))),
       answerFollowers(node, own),
@@ -67,19 +67,6 @@ export class LeaderChecks {
   space(): Decision {
     if (this.#leads) return this.parts.limits?.refusal()
     return this.#byLeader(({ space }) => (space === undefined ? undefined : new OverLimit(space)))
-  }
-
-  /** Refuses the first command of coordination while a member may run version 0.1. */
-  coordination(): Decision {
-    const { node, gate } = this.parts
-    if (gate.isUsed) return undefined
-    const decide = ({ coordination }: Restrictions) =>
-      coordination && new UpgradeNeeded(coordination)
-    if (this.#leads) return decide({ coordination: gate.obstacle(node) })
-    // The client sends its command again if the versions come too late.
-    if (this.#contact?.takesDatagrams !== true && this.#versions === undefined)
-      this.#versions = askForVersions(this.parts).finally(() => (this.#versions = undefined))
-    return this.#byLeader(decide)
   }
 
   get #leads(): boolean {
@@ -102,14 +89,10 @@ export class LeaderChecks {
     const { node } = this.parts
     const { scheduler } = node
     const { id } = contact.leader
-    let reason = `the leader ${id} has not told ${node.id} whether the cluster has space`
-    const old$ = (contact.takesDatagrams ? EMPTY : askOldLeader(this.parts, id)).pipe(
-      catchError((error: unknown) => ((reason += `: ${messageOf(error)}`), EMPTY)),
+    const reason = `the leader ${id} has not told ${node.id} whether the cluster has space`
+    const replied$ = askLeader(node, id).pipe(
+      tap((restrictions) => (contact.latest = { restrictions, at: scheduler.now() })),
     )
-    const replied$ = merge(
-      askLeader(node, id).pipe(tap(() => (contact.takesDatagrams = true))),
-      old$,
-    ).pipe(tap((restrictions) => (contact.latest = { restrictions, at: scheduler.now() })))
     const deposed$ = node.leader$.pipe(
       catchError(() => EMPTY),
       endWith(undefined),

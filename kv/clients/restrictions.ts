@@ -1,4 +1,4 @@
-// A follower asks its leader in datagrams what the cluster must refuse. Servers up to 0.6 ignore them.
+// A follower asks its leader in datagrams what the cluster must refuse.
 
 import { randomUUID } from 'node:crypto'
 import {
@@ -16,13 +16,11 @@ import {
   type Observable,
 } from 'rxjs'
 import type { NodeId } from 'rxraft'
-import type { Obstacle } from '../coordination/gate.ts'
 import type { StoreNode } from '../store/types.ts'
 
 export interface Restrictions {
   /** The message of `OverLimit`, while a server is full. */
   readonly space?: string | undefined
-  readonly coordination?: Obstacle | undefined
 }
 
 /** A reply repeats the ticket of its question. */

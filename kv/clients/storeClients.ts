@@ -4,7 +4,6 @@ import type { Members, NodeId, Notice } from 'rxraft'
 import { serveClients } from 'rxraft/client/server'
 import { serveWebSockets, tokenOf } from 'rxraft/client/websocket'
 import { withCoordination } from '../coordination/clientChecks.ts'
-import type { CoordinationGate } from '../coordination/gate.ts'
 import { refusalMessage, missingRightBy } from '../access/clientRights.ts'
 import type { HttpSecurity } from '../access/httpSecurity.ts'
 import {
@@ -39,7 +38,7 @@ type StoreClientsOptions = Pick<
   | 'tls'
   | 'trustProxy'
 > &
-  Pick<KeyServices, 'limits'> & { readonly gate: CoordinationGate }
+  Pick<KeyServices, 'limits'>
 
 /**
  * Serves clients of `rxraft/kv`: over TCP if the options name a port, and over WebSockets on the
@@ -50,7 +49,7 @@ export function serveStoreClients(
   changes: ChangeBuffer,
   server: Server,
   options: StoreClientsOptions,
-  entrance: Pick<HttpSecurity, 'identify' | 'access' | 'changed$' | 'credentials'>,
+  entrance: Pick<HttpSecurity, 'identify' | 'access' | 'changed$'>,
 ): Observable<Notice> {
   const { clients, clientsSecret: secret, origins = [], cluster, maxValueBytes } = options
   // A token decides about the rights of its client. Without one, the secret gives all rights.
@@ -62,9 +61,8 @@ export function serveStoreClients(
   const guard = createGuard(identify, pageRules(node, options))
   const isGuarded = secret !== undefined || entrance.access.warning === undefined
   const { checkRequest, end$ } = loginCheck(guard, isGuarded, entrance.changed$)
-  const { gate, limits } = options
   const lackOf = missingRightBy(identify)
-  const checks = new LeaderChecks({ node, gate, limits, credentials: entrance.credentials })
+  const checks = new LeaderChecks({ node, limits: options.limits })
   const keys = clientService(node, changes, maxValueBytes, lackOf, checks)
   const port = {
     cluster,

@@ -12,7 +12,7 @@ import type { ClientService } from '../clients/clientService.ts'
 import { afterDecision, type LeaderChecks } from '../clients/leaderChecks.ts'
 import { isForCoordination } from '../store/coordination.ts'
 import type { StoreNode } from '../store/types.ts'
-import { createReserve, readNow } from './space.ts'
+import { readNow } from './space.ts'
 
 interface Parts {
   readonly node: StoreNode
@@ -29,15 +29,12 @@ export function withCoordination(
     names.length === 0
       ? lackOf(caller, { role })
       : names.map((name) => lackOf(caller, { role, keys: name })).find(Boolean)
-  const reserve = createReserve()
   const checkSpace = (command: CoordinationCommand) => {
     const decision = checks.space()
-    if (decision === undefined) return reserve.refill() ?? true
+    if (decision === undefined) return true
     // So a renewal does not wait for the leader's reply.
     const grows = readNow(node, { type: 'grows', command }) ?? STORING.includes(command.type)
-    return (
-      !grows || reserve.covers(command) || afterDecision(decision, (refusal) => refusal ?? true)
-    )
+    return !grows || afterDecision(decision, (refusal) => refusal ?? true)
   }
   const allow: ClientService['allow'] = {
     ...keys.allow,
@@ -48,7 +45,7 @@ export function withCoordination(
         refusalMessage(() => checkCommand(command)) ??
         FOR_SERVERS[command.type] ??
         lackFor(caller, 'write', namesIn(command)) ??
-        afterDecision(checks.coordination(), (refusal) => refusal ?? checkSpace(command))
+        checkSpace(command)
       )
     },
     query(sent, caller) {

@@ -1,8 +1,4 @@
-import type {
-  CoordinationCommand,
-  CoordinationQuery,
-  CoordinationQueryResult,
-} from 'rxraft/coordination'
+import type { CoordinationQuery, CoordinationQueryResult } from 'rxraft/coordination'
 import {
   formatBytes,
   formatCount,
@@ -21,27 +17,6 @@ export function readNow<T extends 'grows' | 'space'>(
     .subscribe({ next: (value) => (result = value), error: () => undefined })
     .unsubscribe()
   return result as CoordinationQueryResult<T> | undefined
-}
-
-const RESERVE_BYTES = 4 * 2 ** 20
-/** The memory of a row with the longest names, without a value. */
-const ROW_BYTES = 4096
-
-/** Version 0.2 sends neither its process nor the time. */
-const isOldStream = (command: CoordinationCommand): boolean =>
-  ['schedule', 'fire', 'work'].includes(command.type) && !('process' in command || 'at' in command)
-
-/** A refusal ends a schedule or a worker of version 0.2. So they may store a little more on a full server. */
-export function createReserve() {
-  let left = RESERVE_BYTES
-  return {
-    refill: (): undefined => void (left = RESERVE_BYTES),
-    covers(command: CoordinationCommand): boolean {
-      if (!isOldStream(command)) return false
-      left -= ROW_BYTES + (command.type === 'fire' ? (command.add?.job.value.length ?? 0) : 0)
-      return left >= 0
-    },
-  }
 }
 
 /** Smaller uses are not why a server is full. */

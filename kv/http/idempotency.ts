@@ -5,7 +5,6 @@ import { firstValueFrom } from 'rxjs'
 import { SCOPE } from '../store/idempotencyRecords.ts'
 import type { IdempotentWrite, StoreNode, Write } from '../store/types.ts'
 import { currentStatus } from '../../extensions/admin/currentStatus.ts'
-import { listedMembers } from '../../extensions/admin/memberList.ts'
 import { refuse } from '../../extensions/admin/http/replies.ts'
 
 /** Maximum length of an idempotency key, in bytes. */
@@ -24,19 +23,18 @@ export function idempotencyKeyOf({ headers }: IncomingMessage): string | undefin
 }
 
 /**
- * Turns the write into commands that servers apply once. Propose the second only if the first finds
- * its name in use. The prefix of a token is part of the name, so that tenants share none. Only
- * names differ from version 0.2: the rules of the machine are the same.
+ * Turns the write into a command that servers apply once. The prefix of a token is part of the name, so that tenants
+ * share none.
  */
-export async function idempotentCommands(
+export async function idempotentCommand(
   node: StoreNode,
   write: Write,
   text: string,
   prefix = '',
   digest = digestOf(write),
-): Promise<readonly [IdempotentWrite, IdempotentWrite?]> {
+): Promise<IdempotentWrite> {
   const named = (name: string): IdempotentWrite => ['once', name, digest, write]
-  // An earlier attempt may have had another token, or a leader of version 0.2.
+  // An earlier attempt may have had another token, or the log has it from version 0.2.
   const findEarlier = (consistency: 'stale' | 'linearizable') =>
     node.query({ type: 'record', text, digest }, { consistency })
   if (prefix === '') {
@@ -45,18 +43,12 @@ export async function idempotentCommands(
     findEarlier('stale')
       .subscribe({ next: (earlier) => (name = earlier.name ?? text), error: () => undefined })
       .unsubscribe()
-    return [named(name)]
+    return named(name)
   }
-  const { role, leader, members, versions } = currentStatus(node)
+  const { role, leader } = currentStatus(node)
   if (role !== 'leader') throw new NotLeader(leader)
   const { name } = await firstValueFrom(findEarlier('linearizable'))
-  if (name !== undefined) return [named(name)]
-  const scoped = named(text + SCOPE + hashOf(prefix))
-  // A member that names no version may run 0.2. If it led next, it would find the bare text alone.
-  const mayBeOld = listedMembers(members).some(
-    ({ id }) => !Object.hasOwn(versions, id) && !members.witnesses.includes(id),
-  )
-  return mayBeOld ? [named(text), scoped] : [scoped]
+  return named(name ?? text + SCOPE + hashOf(prefix))
 }
 
 /** Short, because the size of a command is limited. */

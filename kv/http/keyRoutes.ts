@@ -2,7 +2,7 @@ import { NotLeader } from 'rxraft'
 import { heapBytes } from 'rxraft/internal'
 import { firstValueFrom, lastValueFrom } from 'rxjs'
 import { conditionFailed, conditionOf, conditionalReply } from './conditions.ts'
-import { digestOf, idempotencyKeyOf, idempotentCommands } from './idempotency.ts'
+import { digestOf, idempotencyKeyOf, idempotentCommand } from './idempotency.ts'
 import { expectedHashOf, replayed, writeIfValue } from './valueCondition.ts'
 import { holds } from '../store/machine.ts'
 import type { Command, Condition, Item, Outcome, Result, StoreNode, Write } from '../store/types.ts'
@@ -120,9 +120,7 @@ async function write(
     // No idempotency key contains a line break.
     const text = round === 0 ? idempotencyKey : `${idempotencyKey}\n${round}`
     const [prefix, digest] = [call.right?.prefix, digestOf(command, hash)]
-    const [first, second] = await idempotentCommands(node, write, text, prefix, digest)
-    const end = await outcomeOf(node, first)
-    return second && isReused(end.result) ? outcomeOf(node, second) : end
+    return outcomeOf(node, await idempotentCommand(node, write, text, prefix, digest))
   }
   await endOfTurn()
   try {
@@ -149,8 +147,6 @@ async function outcomeOf(node: StoreNode, command: Command) {
 /** A key with a certain value is present. `write` compares the value. */
 const writeConditionOf = ({ request }: RequestContext): Condition =>
   expectedHashOf(request) === undefined ? conditionOf(request) : 'present'
-
-const isReused = (result: Result) => !result.ok && result.reason === 'reused'
 
 function replyToResult(result: Result, term: number): HttpReply {
   if (!result.ok && result.reason === 'reused') {

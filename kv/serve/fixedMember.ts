@@ -21,7 +21,7 @@ import { gracefulShutdown } from './membership/shutdown.ts'
 import { logLine, type LogLine } from '../../extensions/admin/monitoring/logLine.ts'
 import type { ServeOptions } from '../serveOptions.ts'
 import type { StoreNode } from '../store/types.ts'
-import { engineOptions, fileOptions, guarded, type Launch, type NodeParts } from './launch.ts'
+import { engineOptions, fileOptions, type Launch, type NodeParts } from './launch.ts'
 
 type Peers = readonly Member[]
 
@@ -123,11 +123,10 @@ function createTransport(options: ServeOptions, peers: Peers, parts?: NodeParts)
     ...(secret !== undefined && { secret }),
     ...(tls !== undefined && { tls }),
   })
-  const addressing = ownWrapper(
+  return ownWrapper(
     transport,
     (inner) => (outbound) => outbound.pipe(map(withPeerAddress()), inner),
   )
-  return guarded(addressing, parts)
 }
 
 /**

@@ -1,15 +1,11 @@
 import type { Observable } from 'rxjs'
-import type { Transport } from 'rxraft'
-import { ownWrapper } from 'rxraft/internal'
 import type { FileOptions } from 'rxraft/storage/file'
 import type { AnyNode } from '../../extensions/admin/anyNode.ts'
 import type { LogLine } from '../../extensions/admin/monitoring/logLine.ts'
-import type { CoordinationGate } from '../coordination/gate.ts'
 import { MAX_IDEMPOTENCY_KEY_BYTES } from '../http/idempotency.ts'
 import type { Limits } from '../limits/limits.ts'
 import type { ServeOptions } from '../serveOptions.ts'
 import { commandCodec } from '../store/codec.ts'
-import { filterFingerprints } from '../store/fingerprints.ts'
 import { growth } from '../store/growth.ts'
 import { MAX_KEY_BYTES } from '../store/keys.ts'
 import { store } from '../store/machine.ts'
@@ -21,7 +17,6 @@ export type ServedNode = StoreNode & Pick<AnyNode, 'waiting$' | 'isReady$'>
 /** What a node and the services around it share. */
 export interface NodeParts {
   readonly limits: Limits
-  readonly gate: CoordinationGate
 }
 
 /**
@@ -66,7 +61,3 @@ export const fileOptions = (
   ...(segmentSize !== undefined && { segmentSize }),
   ...(keepSegments !== undefined && { keepSegments }),
 })
-
-/** Keeps from servers of version 0.1 what they would get wrong. */
-export const guarded = (transport: Transport, parts?: NodeParts): Transport =>
-  parts ? ownWrapper(transport, (inner) => parts.gate.guard(filterFingerprints(inner))) : transport

@@ -15,7 +15,7 @@ import {
   take,
   tap,
 } from 'rxjs'
-import { ConfigError, type NodeId, type Notice, type Transport } from 'rxraft'
+import { ConfigError, type NodeId, type Notice } from 'rxraft'
 import { checkReplicaOptions, replica, type ReplicaNode, type Waiting } from 'rxraft/replica'
 import { waitForDirectory } from 'rxraft/storage/file'
 import {
@@ -33,7 +33,7 @@ import { logLine, type LogLine } from '../../extensions/admin/monitoring/logLine
 import { inFlags } from '../flags.ts'
 import type { ReplicaSettings, ServeOptions } from '../serveOptions.ts'
 import type { Command, Query, QueryResult, Result } from '../store/types.ts'
-import { engineOptions, fileOptions, guarded, type Launch, type NodeParts } from './launch.ts'
+import { engineOptions, fileOptions, type Launch, type NodeParts } from './launch.ts'
 
 type StoreReplica = ReplicaNode<Command, Result, Query, QueryResult>
 
@@ -152,7 +152,6 @@ function toReplicaOptions(options: ServeOptions, settings: ReplicaSettings, part
       : (peer: string) => addressesAt(peer, options),
     file: fileOptions(options, parts),
     tcp: parts?.limits.sizes.tcp ?? {},
-    wrapTransport: (transport: Transport) => guarded(transport, parts),
   }
 }
 

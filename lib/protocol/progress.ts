@@ -50,7 +50,7 @@ export interface SnapshotSend {
   readonly isReading: boolean
   /** How many chunks may be on their way (`snapshots/window.ts`). */
   readonly window: number
-  /** Bytes of chunks that the follower keeps while its disk is busy. 0 until it says so, which earlier versions never do. */
+  /** Bytes of chunks that the follower keeps while its disk is busy. 0 until it says so. */
   readonly offeredBytes: number
   /** The chunk at `offset` may have been sent before, so its reply says nothing about the link. */
   readonly mayBeRepeat: boolean

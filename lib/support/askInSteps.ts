@@ -15,7 +15,6 @@ import {
 
 interface Row {
   readonly name: string
-  readonly kind?: string
 }
 
 type Lists = Readonly<Record<string, readonly Row[]>>
@@ -37,9 +36,7 @@ function join(answers: unknown[]): unknown {
   if (parts.length === 0) return answers.at(-1)
   const lists = Object.entries(answers.at(-1) as Lists).map(([list, last]) => {
     const rows = parts.flatMap((part) => part[list]!).concat(last)
-    // A server of version 0.6 answers any step with all rows.
-    const unique = new Map(rows.map((row) => [`${row.kind} ${row.name}`, row]))
-    return [list, [...unique.values()].sort(byName)] as const
+    return [list, rows.sort(byName)] as const
   })
   return Object.fromEntries(lists)
 }

@@ -113,7 +113,7 @@ function ofInstance(value: object, depth: number, walk: Walk): number {
   throw new Unfit(describe(value))
 }
 
-function ofTable({ sum, dataSum = sum }: TableHashes, walk: Walk): number {
+function ofTable({ sum, dataSum }: TableHashes, walk: Walk): number {
   walk.hasUndefined ||= sum !== dataSum
   return walk.isExact ? sum : dataSum
 }

@@ -8,7 +8,7 @@ export interface Verification {
   readonly isEqual: boolean
   /** Servers with equal states, the largest group first. */
   readonly groups: readonly (readonly NodeId[])[]
-  /** Servers without a hash: they are down or slow, run rxraft 0.2 or older, or their machine gave none. */
+  /** Servers without a hash: they are down or slow, or their machine gave none. */
   readonly missing: readonly NodeId[]
 }
 

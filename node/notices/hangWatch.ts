@@ -36,7 +36,7 @@ const WAITS: readonly Wait[] = [
   },
   {
     code: 'machine-stalled',
-    what: 'no server sends its database: start a majority, with one server that has a database and rxraft 0.3 or later',
+    what: 'no server sends its database: start a majority, with one server that has a database',
     progress: ({ comparison, snapshots }) =>
       comparison.repair?.loss && !snapshots.restoring ? (snapshots.receiving?.end ?? 0) : undefined,
   },

@@ -1,9 +1,7 @@
 import { defer, filter, first, ignoreElements, map, merge, tap } from 'rxjs'
 import type { Observable, SchedulerLike } from 'rxjs'
 import { NotLeader, Timeout, UpgradeRefused } from '../../lib/protocol/errors.ts'
-import { allows } from '../../lib/protocol/additions/levels/levels.ts'
 import { leaderOf } from '../../lib/protocol/state.ts'
-import { peerOf } from '../../lib/protocol/comparison/peers.ts'
 import type { Step } from '../../lib/protocol/turn.ts'
 import type { Index, Millis } from '../../lib/protocol/types.ts'
 import { isUpgradeTo, type WantedUpgrade } from '../../lib/protocol/entries/upgrades.ts'
@@ -27,7 +25,6 @@ export const askLeader = (
 ): Observable<number> =>
   defer(() => {
     const { version } = wanted
-    const since = scheduler.now()
     const upgrade = { ...wanted, after: node.state.appliedIndex }
     let entry: Index | undefined
     const isDone = ({ state, committed, applied }: Step): boolean => {
@@ -43,9 +40,7 @@ export const askLeader = (
     const ask = (): void => {
       const { state } = node
       const leader = leaderOf(state)
-      const hasAnswered = leader !== undefined && peerOf(state, leader).askedAt >= since
-      const isOld = hasAnswered && !allows(peerOf(state, leader).level, 'upgradeRequests')
-      if (isOld || leader === state.config.id) throw new NotLeader(leader)
+      if (leader === state.config.id) throw new NotLeader(leader)
       requestOrThrow(node, { type: 'upgradeWanted', upgrade })
     }
     // A committed upgrade takes as long as it takes.

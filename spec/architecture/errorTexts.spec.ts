@@ -13,7 +13,7 @@ const MATCHES_TEXT = new RegExp(
   ].join('|'),
 )
 
-it('in coordination, only the file for old servers matches the text of an error', () => {
+it('in coordination, only the file for refusals matches the text of an error', () => {
   const files = FOLDERS.flatMap((folder) =>
     readdirSync(new URL(folder, ROOT), { recursive: true, encoding: 'utf8' })
       .filter((name) => name.endsWith('.ts'))
@@ -22,7 +22,7 @@ it('in coordination, only the file for old servers matches the text of an error'
   const matching = files.filter((file) =>
     MATCHES_TEXT.test(readFileSync(new URL(file, ROOT), 'utf8')),
   )
-  expect(matching).toEqual(['extensions/coordination/client/oldServers.ts'])
+  expect(matching).toEqual(['extensions/coordination/client/refusals.ts'])
 })
 
 it.each([

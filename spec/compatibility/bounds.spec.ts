@@ -56,16 +56,7 @@ async function clusterOf07() {
   return { servers, deploy, warn, before: value }
 }
 
-it('a schedule with startAt seals the cluster, also beside servers of 0.9', async () => {
-  const { servers, deploy } = await clusterOf07()
-  const queue = await deploy('c')
-  await servers.settle(queue.setSchedule('y', '@yearly', 1))
-  expect(servers.node('c').tools.level()).toBe(6)
-  await servers.settle(queue.setSchedule('x', { every: 1000 }, 1, { startAt: 1e6 }))
-  expect(await servers.settle(queue.getSchedule('x'))).toMatchObject({ next: 1e6 })
-  expect(servers.node('c').tools.level()).toBe(7)
-})
-
+// This comes first, because a process warns only once.
 it("a command's startAt and endAt are ignored as by 0.7, in its log and after it, until level 7", async () => {
   const { servers, deploy, warn, before } = await clusterOf07()
   const set = (options: object) => servers.settle(servers.node('c').apply(options))
@@ -80,4 +71,14 @@ it("a command's startAt and endAt are ignored as by 0.7, in its log and after it
   expect(boundsOf(await servers.settle((await deploy('c')).schedules()))).toEqual([
     0, 0, 0, 0, 1e12,
   ])
+})
+
+it('a schedule with startAt seals the cluster, also beside servers of 0.9', async () => {
+  const { servers, deploy } = await clusterOf07()
+  const queue = await deploy('c')
+  await servers.settle(queue.setSchedule('y', '@yearly', 1))
+  expect(servers.node('c').tools.level()).toBe(6)
+  await servers.settle(queue.setSchedule('x', { every: 1000 }, 1, { startAt: 1e6 }))
+  expect(await servers.settle(queue.getSchedule('x'))).toMatchObject({ next: 1e6 })
+  expect(servers.node('c').tools.level()).toBe(7)
 })

@@ -34,7 +34,7 @@ export async function writeStore({ release, directory, bundle }: Old, ids = 'a')
     startNode([program, 'serve', '--id', id, '--data', join(directory, id), '--listen', peer, '--http', http,
       '--segment', '65536', '--snapshot-entries', '8', '--election-timeout', '1000-1500', ...members]),
   )
-  const url = `http://${places[0]!.http}`
+  let url = ''
   async function send(method: string, key: string, body?: string | Uint8Array<ArrayBuffer>) {
     const response = await fetch(`${url}/kv/${encodeURIComponent(key)}`, {
       method,
@@ -44,6 +44,11 @@ export async function writeStore({ release, directory, bundle }: Old, ids = 'a')
   }
   try {
     for (const { http } of places) await eventually(() => isReady(`http://${http}`), 'readiness')
+    // A follower of 0.1 forwards no write.
+    const { leader } = (await (await fetch(`http://${places[0]!.http}/status`)).json()) as {
+      leader: string
+    }
+    url = `http://${places.find(({ id }) => id === leader)!.http}`
     for (let n = 0; n < 9; n++) await send('PUT', `seats/${n}`, `adä ${n} 😀`)
     await send('PUT', 'bytes', Uint8Array.of(0, 255, 128))
     await send('DELETE', 'seats/4')

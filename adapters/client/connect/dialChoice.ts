@@ -24,7 +24,7 @@ export class DialChoice {
     const { random, scheduler } = this.config
     const dialled = [...this.dialled]
     const spare = this.servers.filter((it) => !this.dialled.has(it))
-    const good = this.needsAll ? undefined : dialled.find(canServe)
+    const good = this.needsAll ? undefined : dialled.find(({ trouble }) => trouble === undefined)
     if (good !== undefined || spare.length === 0) {
       this.stop()
       for (const server of dialled) if (good && server !== good) this.#hangUp(server)
@@ -57,6 +57,3 @@ export class DialChoice {
     server.failure = undefined
   }
 }
-
-const canServe = ({ trouble, capabilities }: ServerConnection): boolean =>
-  trouble === undefined && capabilities.hasLiveQueries

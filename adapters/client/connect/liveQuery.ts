@@ -120,10 +120,9 @@ class LiveSubscription implements ConnectionWaiter, Unsubscribable {
     const refusal = [...this.#refusals.values()].at(-1)
     if (refusal instanceof Overloaded) return this.fail(refusal)
     if (!router.pool.isConnected) return this.fail(notConnected(router.pool, timeout.ms))
-    const reason = describeServers(router.pool.servers, (server) =>
-      knowsLiveQueries(server)
-        ? this.#refusals.get(server)?.message
-        : 'runs rxraft 0.5 or earlier, which has no liveQuery for clients: upgrade it',
+    const reason = describeServers(
+      router.pool.servers,
+      (server) => this.#refusals.get(server)?.message,
     )
     this.fail(new Timeout(timeout.ms, 'none', reason))
   }
@@ -147,16 +146,13 @@ class LiveSubscription implements ConnectionWaiter, Unsubscribable {
     const untried = [preferred, ...this.context.router.pool.servers].filter(
       (server) => !this.#refusals.has(server),
     )
-    return [...untried, ...this.#refusals.keys()].find(knowsLiveQueries)
+    return [...untried, ...this.#refusals.keys()].find(({ isOpen }) => isOpen)
   }
 
   #connectLater(refusal?: RaftError): void {
     this.#stopAttempt = this.context.router.schedule(() => this.connect(), refusal)
   }
 }
-
-const knowsLiveQueries = ({ isOpen, capabilities }: ServerConnection): boolean =>
-  isOpen && capabilities.hasLiveQueries
 
 const isFromWitness = (error: RaftError): boolean =>
   error instanceof ServerError && error.kind === 'no-state'

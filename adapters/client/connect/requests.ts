@@ -124,8 +124,8 @@ export class PendingProposal<R> implements PendingRequest {
   }
 
   /** Lets the next attempt set a floor, if the order needs one. Returns whether it does. */
-  trySetFloor(knowsFloors: boolean): boolean {
-    this.#floor = this.session?.floorFor(this.#sequence, knowsFloors)
+  trySetFloor(): boolean {
+    this.#floor = this.session?.floorFor(this.#sequence)
     return this.#floor !== undefined
   }
 

@@ -11,7 +11,7 @@ import type { Codecs, LeaderInfo, RequestHandler } from './connectionTypes.ts'
 
 /** Notified of what a server says about itself. */
 interface ServerObserver {
-  readonly greeted: (capabilities: Capabilities) => void
+  readonly greeted: (capabilities: Capabilities | undefined) => void
   readonly identified: (identity: unknown) => void
   readonly namedLeader: (leader: LeaderInfo) => void
   readonly failed: (handler: RequestHandler, error: RaftError) => void

@@ -32,12 +32,12 @@ export class ClientSession extends SessionWindow implements SessionHeader {
   }
 
   /** Returns a header with a floor, if a command that was given up could otherwise be applied after this one. */
-  floorFor(sequence: number, knowsFloors: boolean): SessionHeader | undefined {
+  floorFor(sequence: number): SessionHeader | undefined {
     if (this.#givenUp.size === 0 || ![...this.#givenUp].some((it) => it < sequence))
       return undefined
     this.#floor = Math.max(this.#floor, sequence)
     const { index, term, lowest } = this
-    return { index, term, lowest: knowsFloors ? FLOOR + lowest : sequence }
+    return { index, term, lowest: FLOOR + lowest }
   }
 
   /** Whether a floor may keep this number from being applied. */

@@ -20,7 +20,7 @@ import type { CallsWithout } from './typesOf.ts'
 export interface Committed<C> {
   readonly index: Index
   readonly command: C
-  /** `false` if the command failed, and changed nothing. Always set, but servers and data of version 0.2 mark no failure. */
+  /** `false` if the command failed, and changed nothing. Always set, but data of version 0.2 marks no failure. */
   readonly ok?: boolean
   /** Set only if the codec cannot decode the command: `command` is then its bytes. */
   readonly error?: unknown

@@ -3,7 +3,6 @@ import type { Consistency } from '../../../lib/types/node.ts'
 
 /** Requests of a client: the first byte of each item that it sends. */
 export const REQUEST = {
-  session: 1,
   propose: 2,
   query: 3,
   commits: 4,
@@ -21,7 +20,7 @@ export const REQUEST = {
  */
 export const KEEP_ORDER = 0
 
-/** The answer with this number is the cluster's identity. Earlier clients ignore it, as that to a cancelled query. */
+/** The answer with this number is the cluster's identity. */
 export const IDENTITY = 0
 
 /** Responses of a server: the first byte of each item that it sends. */

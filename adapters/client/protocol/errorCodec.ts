@@ -64,7 +64,7 @@ const isAboutServer = ({ code, cause }: RaftError): boolean =>
 function describeError(error: unknown): WireError {
   if (!isRaftError(error)) return ['error', messageOf(error), false, false]
   const { code, outcome } = error
-  // Clients up to 0.7 take every `no-space` for a full disk, and repeat the command. They know this code from the store.
+  // A client takes `no-space` for a full disk, and repeats the command.
   if (code === 'no-space' && !error.retryable)
     return ['over-limit', error.message, false, false, code]
   const message = isAboutServer(error)

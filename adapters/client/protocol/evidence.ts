@@ -1,5 +1,5 @@
 // Pings by which a server can tell that the end of a connection is the end of its client, and not the work of a proxy.
-// Their heads are texts. Servers up to 0.6 take them for pings without a missed pong.
+// Their heads are texts.
 
 /** The client is closed for good. */
 export const GOODBYE = 'bye'

@@ -1,47 +1,28 @@
 /**
- * Since version 0.6, a server begins with a `session` response of this number. Its index has a bit for each
- * capability that came later. A client ignores the bits that it does not know. Its term is the server's
- * `maxFrameBytes`, or 0 in version 0.6.
+ * A server begins with a `session` response of this number. Its index has a bit for each capability, and its term is
+ * the server's `maxFrameBytes`. A client ignores the bits that it does not know.
  */
 export const GREETING = 0
 
 const FORWARDS = 1
-const ASKS_FOR_PINGS = 2
-const KNOWS_FLOORS = 4
+/** Servers from 0.8 on set both bits, and clients of 0.9 look at them. */
+const PINGS_AND_FLOORS = 2 | 4
 
-/** What a server can do. It closes the connection at a request that it does not know. */
+/** What a server can do. */
 export interface Capabilities {
-  /** It takes `secret` and `sessionFor`. */
-  readonly knowsOwners: boolean
-  readonly hasLiveQueries: boolean
   /** As a follower, it forwards commands, sessions and acknowledgements to the leader. */
   readonly forwards: boolean
-  /** It asks a silent client for a ping before it closes the connection, so clients may ping seldom. */
-  readonly asksForPings: boolean
-  /** It takes the flag of a floor in the head of a frame. */
-  readonly knowsFloors: boolean
-  /** `Infinity` if the server does not tell it. One that does also takes `frameLimit`. */
   readonly maxFrameBytes: number
 }
 
-/** Servers up to version 0.5 send no greeting. */
-export const NO_CAPABILITIES: Capabilities = {
-  knowsOwners: false,
-  hasLiveQueries: false,
-  forwards: false,
-  asksForPings: false,
-  knowsFloors: false,
-  maxFrameBytes: Infinity,
-}
+/** Holds until a server has greeted. */
+export const NO_CAPABILITIES: Capabilities = { forwards: false, maxFrameBytes: Infinity }
 
 export const encodeGreeting = ({ forwards }: Pick<Capabilities, 'forwards'>): number =>
-  (forwards ? FORWARDS : 0) | ASKS_FOR_PINGS | KNOWS_FLOORS
+  (forwards ? FORWARDS : 0) | PINGS_AND_FLOORS
 
-export const decodeGreeting = (bits: number, maxFrameBytes: number): Capabilities => ({
-  knowsOwners: true,
-  hasLiveQueries: true,
-  forwards: (bits & FORWARDS) !== 0,
-  asksForPings: (bits & ASKS_FOR_PINGS) !== 0,
-  knowsFloors: (bits & KNOWS_FLOORS) !== 0,
-  maxFrameBytes: maxFrameBytes || Infinity,
-})
+/** `undefined` for a server of 0.7 or earlier. */
+export const decodeGreeting = (bits: number, maxFrameBytes: number): Capabilities | undefined =>
+  (bits & PINGS_AND_FLOORS) === PINGS_AND_FLOORS
+    ? { forwards: (bits & FORWARDS) !== 0, maxFrameBytes }
+    : undefined

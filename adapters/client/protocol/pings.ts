@@ -1,7 +1,7 @@
 /** Milliseconds between the pings of an idle page. Proxies often cut a connection after 60 s of silence. */
 export const IDLE_PING_MS = 25_000
 
-/** The one byte in a pong that answers no ping. Clients up to 0.6 take it for a sign of life only. */
+/** The one byte in a pong that answers no ping. */
 export const PONG = {
   /** The server has heard nothing for a while, and asks for a ping. */
   wantsPing: 0,

@@ -3,9 +3,8 @@ import { ConnectionFailure } from '../../net/failure.ts'
 import { frame, type Frame } from '../../net/frame.ts'
 import { readHello } from '../../net/handshake.ts'
 import type { Hello } from '../../net/hello.ts'
-import { codeOfOldRefusal } from './oldServers.ts'
 
-/** A client that reads the code of a refusal names this as `to` in its hello, and as a subprotocol. */
+/** Clients from 0.7 on name this as `to` in their hello. Servers of 0.9 also look for it among the subprotocols. */
 export const READS_CODES = 'rxraft.refusal-codes'
 
 /**
@@ -22,7 +21,7 @@ export type RefusalCode = (typeof CODES)[number]
 /** A longer text of `checkRequest` might not fit into a frame of the handshake. */
 const MAX_CHARACTERS = 16_000
 
-/** Leave out `code` for a client that does not read it. */
+/** A refusal without `code` is final, also for a client that is too old to read one. */
 export function refusalFrame(text: string, code?: RefusalCode): Uint8Array {
   const first = code === undefined ? '' : String.fromCharCode(CODES.indexOf(code))
   return frame('refuse', new TextEncoder().encode(first + text.slice(0, MAX_CHARACTERS)))
@@ -36,7 +35,7 @@ export function readWelcome(answer: Frame): Hello {
   const code = CODES[answer.head[0]!]
   const text = new TextDecoder().decode(answer.head.subarray(code === undefined ? 0 : 1))
   const message = REFUSED + printable(text)
-  throw new ConnectionFailure(code ?? codeOfOldRefusal(text), message)
+  throw new ConnectionFailure(code ?? 'peer-refused', message)
 }
 
 /** Why a server refuses a connection. */

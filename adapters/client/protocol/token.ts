@@ -6,7 +6,7 @@ import type { IncomingMessage } from 'node:http'
  */
 export const TOKEN = 'rxraft.token.'
 
-/** The same for a token with characters that a subprotocol cannot have. Servers up to 0.6 see no token in it. */
+/** The same for a token with characters that a subprotocol cannot have. */
 const ESCAPED_TOKEN = 'rxraft.escaped-token.'
 
 /** The subprotocol that carries a token of printable ASCII. */

@@ -4,6 +4,8 @@ import type { Hello } from '../../net/hello.ts'
 import { clientClusterName } from '../protocol/codes.ts'
 import { ClientRefusal } from './clientRefusal.ts'
 import type { ListenerConfig } from './listenerConfig.ts'
+import { tooOld } from '../../net/oldRelease.ts'
+import { READS_CODES } from '../protocol/refusals.ts'
 
 /** What decides whether a listener takes one more client. */
 interface ListenerState {
@@ -21,14 +23,18 @@ export function admitClient(hello: Hello, config: ListenerConfig, state: Listene
   if (hello.cluster !== cluster) {
     throw refusal(`it asks for cluster ${quote(hello.cluster)}, and this is ${quote(cluster)}`)
   }
+  if (hello.to !== READS_CODES) {
+    const advice = tooOld('a client', '0.6')
+    throw new ClientRefusal('login', tooOld('the client', '0.6'), { advice, isForOldClient: true })
+  }
   if (state.isClosing) throw serverStops()
   if (state.isOutvoted) {
     const message = 'the state of this server differs from that of the others'
-    throw new ClientRefusal('unavailable', message, { isForOldClients: true })
+    throw new ClientRefusal('unavailable', message)
   }
   if (state.clients >= config.maxClients) {
     const message = `${config.maxClients} clients are connected already`
     const advice = `new clients are refused, because ${message}: spread them over more servers, or raise \`maxClients\``
-    throw new ClientRefusal('full', message, { advice, isForOldClients: true })
+    throw new ClientRefusal('full', message, { advice })
   }
 }

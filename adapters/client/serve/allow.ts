@@ -36,14 +36,4 @@ export interface Allow<C = unknown, Q = unknown> {
   readonly commits?: (caller: Caller) => Permission
   /** Decides about `watch` and `announce`, before the option `watch` gets the topic. */
   readonly watch?: (topic: unknown, caller: Caller) => Permission
-  /**
-   * Decides first about each request of a client of 0.5 or earlier. Its session has no secret, and it opens that
-   * session before the server has seen a command. Such a request has the kind `command`.
-   */
-  readonly oldClient?: (kind: RequestKind, caller: Caller) => Permission
-  /**
-   * Decides whether a client may go on in a session that a server of 0.5 or earlier has opened. Nobody knows whose
-   * session that is. If it may not, it opens a new one.
-   */
-  readonly oldSession?: (caller: Caller) => Permission
 }

@@ -40,7 +40,7 @@ const behindRefused = (outcome: Outcome): Error =>
 /** Gives the allowed commands of one client to the node. After a retryable refusal, it refuses all later ones. */
 export class ClientCommands<C, R, Q, A> implements ResponseSink<R> {
   readonly open = new OpenCommands<R>()
-  /** `broken`: one was refused, and so are all later ones. Clients of version 0.1 do not ask for an order. */
+  /** `broken`: one was refused, and so are all later ones. */
   order: 'none' | 'kept' | 'broken' = 'none'
   readonly #results: Codec<R>
 

@@ -5,11 +5,10 @@ import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
 import { IDENTITY, KEEP_ORDER } from '../protocol/codes.ts'
 import { encodeGreeting, GREETING } from '../protocol/greeting.ts'
-import { isRetryableForClient } from '../protocol/errorCodec.ts'
 import type { Caller } from './allow.ts'
 import type { Refusal } from './checks.ts'
 import { ClientCommands } from './clientCommands.ts'
-import { ClientSessions, NO_SESSION } from './clientSessions.ts'
+import { ClientSessions } from './clientSessions.ts'
 import { decodePiece, Unchecked } from './decodePiece.ts'
 import { FirstCommand } from './firstCommand.ts'
 import type { Ending } from './gracefulEnd.ts'
@@ -64,12 +63,11 @@ export class ClientHandler<C, R, Q, A> implements Recipient, Ending {
     private readonly listener: Listener<C, R, Q, A>,
     private readonly memory: RequestMemory,
     caller: Caller,
-    name: string,
   ) {
     const { node, options, checks, role, maxFrameBytes } = listener
     this.pongs = new Pongs(connection)
     this.#open = new OpenRequests(memory, this.#responses, listener.entrance)
-    this.#sessions = new ClientSessions(node, checks, caller, name)
+    this.#sessions = new ClientSessions(node, checks)
     this.#permissions = new Permissions(checks, this.#sessions, caller)
     this.#first = new FirstCommand(checks, memory)
     this.#commands = new ClientCommands(listener, {
@@ -178,6 +176,7 @@ export class ClientHandler<C, R, Q, A> implements Recipient, Ending {
   readonly #onRequest = (request: GuardedRequest | ControlRequest): string | undefined => {
     if (!isGuarded(request)) return this.#control(request)
     const { id } = request
+    if (!this.#sessions.hasSecret) return 'a request before the secret'
     if (this.#open.cancellable.has(id)) return `the request number ${id} is in use`
     this.#open.count++
     const ruling = this.#decide(request)
@@ -222,7 +221,6 @@ export class ClientHandler<C, R, Q, A> implements Recipient, Ending {
 
   #serve(passed: Passed): undefined {
     switch (passed.request.type) {
-      case 'session':
       case 'sessionFor':
         return this.#openSession(passed.keep())
       case 'propose':
@@ -240,20 +238,17 @@ export class ClientHandler<C, R, Q, A> implements Recipient, Ending {
 
   #refuse({ type, id }: ClientRequest, refusal: NonNullable<Refusal>): undefined {
     if (type === 'propose') this.#commands.breakOrder(refusal)
-    // An old client would ask again until its timeout, and never show the reason.
-    if (type !== 'session' || isRetryableForClient(refusal)) return this.#open.fail(id, refusal)
-    this.#open.finish(id)
-    this.#responses.session(id, NO_SESSION)
+    this.#open.fail(id, refusal)
   }
 
   #openSession(passed: Passed): undefined {
-    const { type, id } = passed.request
+    const { id } = passed.request
     const abandoned$ = this.#abandoned$.pipe(mergeMap((error) => throwError(() => error)))
     const session$ = this.#sessions.open().pipe(raceWith(abandoned$))
     // A client cannot cancel it: the entry is written anyway, and must count towards the limit.
     session$.subscribe({
       next: (session) => {
-        if (type === 'sessionFor' && this.connection.isOpen) this.#first.keep(passed)
+        if (this.connection.isOpen) this.#first.keep(passed)
         this.#open.release(id)
         this.#responses.session(id, session)
       },

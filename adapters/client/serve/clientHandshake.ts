@@ -6,7 +6,6 @@ import { frame } from '../../net/frame.ts'
 import { runHandshake } from '../../net/handshake.ts'
 import { encodeHello, type Hello } from '../../net/hello.ts'
 import type { ConnectionLimits } from '../../net/limits.ts'
-import { READS_CODES } from '../protocol/refusals.ts'
 import { ClientRefusal } from './clientRefusal.ts'
 import type { Pacer } from './pacer.ts'
 import type { Arrival } from './serveConnections.ts'
@@ -25,8 +24,6 @@ interface Steps {
   /** Throws `ConnectionFailure` for a client that must not connect. */
   readonly admit: (hello: Hello) => void
   readonly pacer: Pacer
-  /** Whether the client has said before its hello that it reads the code of a refusal. */
-  readonly readsCodes?: boolean
   readonly checks?: { readonly pending: string | undefined }
 }
 
@@ -35,10 +32,10 @@ export function acceptClient(
   socket: SocketLike,
   id: string,
   limits: Pick<ConnectionLimits, 'helloTimeout' | 'scheduler'>,
-  { authenticate, admit, pacer, checks, readsCodes = false }: Steps,
+  { authenticate, admit, pacer, checks }: Steps,
 ): Observable<Pick<Arrival, 'connection' | 'name'>> {
   const refuse = (connection: Connection, refusal: ClientRefusal): ClientRefusal => {
-    connection.write(...refusal.framesFor(readsCodes))
+    connection.write(refusal.frame)
     connection.end(refusal)
     return refusal
   }
@@ -46,7 +43,6 @@ export function acceptClient(
     authenticate(connection).pipe(
       pacer.inTurn(),
       map(({ hello, incarnation }) => {
-        readsCodes ||= hello.to === READS_CODES
         admit(hello)
         const { cluster, from: to } = hello
         connection.write(frame('welcome', encodeHello({ cluster, from: id, to, incarnation })))

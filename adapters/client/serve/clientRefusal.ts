@@ -18,8 +18,8 @@ interface Details extends ErrorOptions {
   readonly advice?: string
   /** What the client learns. Default: the message. */
   readonly shown?: string
-  /** Clients up to 0.6 take every refusal as final, so by default they get only those that are. */
-  readonly isForOldClients?: boolean
+  /** Such a client would show the code as text. */
+  readonly isForOldClient?: boolean
 }
 
 /** Why a server does not take a client. */
@@ -35,11 +35,9 @@ export class ClientRefusal extends ConnectionFailure {
     this.advice = details.advice
   }
 
-  /** The frames that tell the client: one or none. */
-  framesFor(readsCodes: boolean): Uint8Array[] {
-    const code = CODES[this.reason]
-    const { shown = this.message, isForOldClients = code === 'peer-refused' } = this.details
-    if (readsCodes) return [refusalFrame(shown, code)]
-    return isForOldClients ? [refusalFrame(shown)] : []
+  /** The frame that tells the client. */
+  get frame(): Uint8Array {
+    const { shown = this.message, isForOldClient } = this.details
+    return refusalFrame(shown, isForOldClient ? undefined : CODES[this.reason])
   }
 }

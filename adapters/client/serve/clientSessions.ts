@@ -4,8 +4,6 @@ import { innerOf } from '../../../lib/boundary/operatorRows.ts'
 import { isRaftError, NotLeader, Overloaded } from '../../../lib/protocol/errors.ts'
 import { SessionExpired, type Session } from '../../../lib/protocol/requests/sessions.ts'
 import type { RaftNode } from '../../../lib/types/node.ts'
-import type { NodeTools } from '../../../lib/types/toolTypes.ts'
-import type { Caller } from './allow.ts'
 import { CHECK_TIMEOUT, type Checks, type Decision, type Refusal } from './checks.ts'
 import type { FrameHead } from './requestTable.ts'
 
@@ -15,39 +13,35 @@ const PERIOD = 60_000
 
 const MIN_SECRET_BYTES = 16
 
-/** No session has term 0. An old client that may send no command gets this one, and so learns why with its command. */
-export const NO_SESSION: Session = { index: 1, term: 0 }
-
-type Node = Pick<RaftNode<never, never>, 'readIndex' | 'session'> & {
-  /** A node from an earlier copy of this package knows no owners. */
-  readonly tools?: Partial<Pick<NodeTools, 'openSession' | 'ownerOf' | 'acknowledge'>>
-}
+type Node = Pick<RaftNode<never, never>, 'readIndex' | 'tools'>
 
 /** Opens the sessions of one client, and keeps it out of all others. */
 export class ClientSessions {
-  hasSecret = false
-  #owner: string
+  /** The log and snapshots contain only this hash of the client's secret. */
+  #owner: string | undefined
   /** The latest session that the client has named. Its commands mostly share one. */
   #latest: { readonly session: Session; decision: Decision } | undefined
   #opened: readonly { readonly session: Session; readonly at: number }[] = []
   #opening = 0
 
-  /** `name` is that of the hello. Released clients draw it at random, so it stands in for their secret. */
   constructor(
     private readonly node: Node,
     private readonly checks: Checks,
-    private readonly caller: Caller,
-    name: string,
-  ) {
-    this.#owner = ownerFrom(caller.certificate === undefined ? 'name' : 'certificate', name)
+  ) {}
+
+  get hasSecret(): boolean {
+    return this.#owner !== undefined
   }
 
   /** Returns what is wrong with the secret. */
   setSecret(secret: Uint8Array): string | undefined {
     if (this.hasSecret) return 'a second secret'
     if (secret.length < MIN_SECRET_BYTES) return `a secret of under ${MIN_SECRET_BYTES} bytes`
-    this.hasSecret = true
-    this.#owner = ownerFrom('secret', secret)
+    this.#owner = createHash('sha256')
+      .update('secret ')
+      .update(secret)
+      .digest('base64url')
+      .slice(0, 22)
     return undefined
   }
 
@@ -62,7 +56,7 @@ export class ClientSessions {
       if (this.#opened.length + this.#opening >= MAX_SESSIONS)
         throw new Overloaded(`this client has opened ${MAX_SESSIONS} sessions within a minute`)
       this.#opening++
-      return (node.tools?.openSession?.(this.#owner) ?? node.session()).pipe(
+      return node.tools.openSession(this.#owner!).pipe(
         tap((session) => {
           this.#opened = [...this.#opened, { session, at: checks.scheduler.now() }]
         }),
@@ -90,7 +84,7 @@ export class ClientSessions {
 
   /** Ignores the session of another, whose results a client must not drop. */
   acknowledge({ session, lowest }: FrameHead): void {
-    if (this.#ownerOf(session) === this.#owner) this.node.tools?.acknowledge?.(session, lowest)
+    if (this.#isOwn(session)) this.node.tools.acknowledge(session, lowest)
   }
 
   /** The refusal of a session, if it is known by now. */
@@ -107,18 +101,15 @@ export class ClientSessions {
   }
 
   #ownerOf(session: Session): string | undefined {
-    const { tools } = this.node
-    return tools?.ownerOf === undefined ? '' : tools.ownerOf(session)
+    return this.node.tools.ownerOf(session)
   }
 
-  #compare(session: Session): Decision {
-    const owner = this.#ownerOf(session)
-    if (owner === this.#owner) return undefined
-    if (owner !== '') return expired(session)
-    const decision = this.checks.ask('oldSession', this.caller)
-    return decision instanceof Promise
-      ? decision.then((refusal) => refusal && expired(session))
-      : decision && expired(session)
+  #isOwn(session: Session): boolean {
+    return this.hasSecret && this.#ownerOf(session) === this.#owner
+  }
+
+  #compare(session: Session): Refusal {
+    return this.#isOwn(session) ? undefined : expired(session)
   }
 
   /** A new leader may not have applied the session yet. Nor may a client name one that another is about to open. */
@@ -133,7 +124,3 @@ export class ClientSessions {
 }
 
 const expired = ({ index }: Session): Refusal => new SessionExpired(index, 'unknown')
-
-/** The log and snapshots contain only this hash. The kinds keep a chosen name from passing for a proven one. */
-const ownerFrom = (kind: 'secret' | 'certificate' | 'name', proof: string | Uint8Array): string =>
-  createHash('sha256').update(`${kind} `).update(proof).digest('base64url').slice(0, 22)

@@ -23,7 +23,7 @@ export function decodePiece<C>(
   if (row.piece === undefined)
     return (row.needs === 'commits' ? memory.open(request) : undefined) ?? new Unchecked(undefined)
   const isCommand = row.piece === 'command'
-  if (isCommand && bytes.length > tools?.maxCommandBytes)
+  if (isCommand && bytes.length > tools.maxCommandBytes)
     return new CommandTooLarge(bytes.length, tools.maxCommandBytes)
   // Later checks need these bytes without their frame, and the first could change them through a binary value.
   if (request.type === 'liveQuery') request.bytes = new Uint8Array(bytes)

@@ -21,24 +21,23 @@ export class Entrance {
   readonly #problems: Partial<Record<RefusalReason, Map<string, number>>> = {}
 
   constructor(
-    /** A node of an earlier release lacks some. */
-    private readonly tools: Partial<NodeTools> | undefined,
+    private readonly tools: NodeTools,
     private readonly config: ListenerConfig,
     private readonly report: Report,
   ) {}
 
   /** Counts each subscription while it lasts. */
   counting<T>(name: 'liveQueries'): MonoTypeOperatorFunction<T> {
-    const counts = this.tools?.clients
-    return tap(counts && { subscribe: () => counts[name]++, finalize: () => counts[name]-- })
+    const counts = this.tools.clients
+    return tap({ subscribe: () => counts[name]++, finalize: () => counts[name]-- })
   }
 
   countClients(change: 1 | -1): void {
-    if (this.tools?.clients) this.tools.clients.connected += change
+    this.tools.clients.connected += change
   }
 
   countRefusal(reason: RefusalReason): void {
-    if (this.tools?.clients) this.tools.clients.refused[reason]++
+    this.tools.clients.refused[reason]++
   }
 
   /** Call it when a handshake has failed. A client that simply disconnects was not refused. */
@@ -77,7 +76,7 @@ export class Entrance {
     const isNew = !problems.has(advice)
     if (isNew && problems.size >= MAX_PROBLEMS) return false
     problems.set(advice, now)
-    if (isNew) this.tools?.report?.('clients-refused', advice)
+    if (isNew) this.tools.report('clients-refused', advice)
     return isNew
   }
 }

@@ -58,17 +58,7 @@ export class Permissions {
   ) {}
 
   /** `first` has passed with the same bytes, as the command for which a session was opened. */
-  decide(request: GuardedRequest, sent: Unchecked, first?: Passed): Ruling {
-    const isOld = !this.sessions.hasSecret || request.type === 'session'
-    const decision = isOld
-      ? this.checks.ask('oldClient', request.row.needs, this.caller)
-      : undefined
-    return decision instanceof Promise
-      ? decision.then((refusal) => refusal ?? this.#checkKind(request, sent, first))
-      : (decision ?? this.#checkKind(request, sent, first))
-  }
-
-  #checkKind(request: GuardedRequest, { draft }: Unchecked, first: Passed | undefined): Ruling {
+  decide(request: GuardedRequest, { draft }: Unchecked, first?: Passed): Ruling {
     if (first !== undefined) return this.#checkOwner(request, first.value)
     const decision = this.#ask(request, draft)
     return decision instanceof Promise
@@ -76,10 +66,9 @@ export class Permissions {
       : (decision ?? this.#checkOwner(request, draft))
   }
 
-  #ask({ type, row }: GuardedRequest, draft: unknown): Decision {
+  #ask({ row }: GuardedRequest, draft: unknown): Decision {
     if (row.needs === 'commits') return this.checks.ask(row.needs, this.caller)
-    // An old client shows no command yet.
-    return type === 'session' ? undefined : this.checks.ask(row.needs, draft, this.caller)
+    return this.checks.ask(row.needs, draft, this.caller)
   }
 
   #checkOwner(request: GuardedRequest, value: unknown): Ruling {

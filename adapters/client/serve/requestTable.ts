@@ -20,7 +20,6 @@ interface Row {
 
 /** Every request of the protocol. `Permissions` decides each by its row. */
 export const REQUESTS = {
-  session: { needs: 'command', keepsOrder: false },
   sessionFor: { needs: 'command', piece: 'command', keepsOrder: false },
   propose: { needs: 'command', field: 'number', piece: 'command', keepsOrder: true },
   query: { needs: 'query', field: 'consistency', piece: 'question', keepsOrder: false },

@@ -15,7 +15,6 @@ export class Responses {
   readonly codec: Codec<unknown> = message('answer')
   readonly #writer = new FrameWriter()
   #isFlushing = false
-  /** Clients up to version 0.6 do not tell their limit. */
   #maxPiece = Infinity
 
   constructor(private readonly send: (frame: Uint8Array) => void) {}

@@ -96,9 +96,7 @@ export class ServerRole {
     const wasWitness = this.#isWitness
     this.#members = members
     this.#isWitness = members.witnesses.includes(node.id)
-    // A node from an earlier copy of this package forwards nothing for clients.
-    const canForward = node.tools?.beforeClose !== undefined && !this.#isWitness
-    this.forwards = canForward && options.forward !== false
+    this.forwards = !this.#isWitness && options.forward !== false
     return this.#isWitness === wasWitness ? EMPTY : of('witness')
   }
 

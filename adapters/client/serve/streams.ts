@@ -59,7 +59,6 @@ function tail<T>(
   const tailer = new LogTailer<T>(source, from, {
     isFull,
     next: ({ index, item }, isLast) => {
-      // Clients of earlier versions take this mark for progress, which it also is.
       if (hasFailed?.(item) === true) responses.progress(id, index)
       responses.event(id, index, encode(item), isLast)
     },

@@ -25,7 +25,7 @@ import type { Hello } from '../../net/hello.ts'
 import { serverStops } from './admit.ts'
 import { acceptClient, type AuthenticatedClient } from './clientHandshake.ts'
 import { createChallenge, toHex, type HmacAuth } from '../protocol/hmacAuth.ts'
-import { NEEDS_LEADER, READS_CODES, refusalFrame } from '../protocol/refusals.ts'
+import { NEEDS_LEADER, refusalFrame } from '../protocol/refusals.ts'
 import { ClientRefusal } from './clientRefusal.ts'
 import { handshakesThatFit, holdConnection, noRoomToConnect } from './connectionMemory.ts'
 import { RequestChecks } from './requestChecks.ts'
@@ -99,7 +99,6 @@ export function acceptWebSockets(
                     : admitAndAuthenticate(it, upgrade, options, checks),
                 admit: hooks.admit,
                 pacer: hooks.pacer,
-                readsCodes: offers(upgrade.request, READS_CODES),
                 checks,
               })
             }),
@@ -180,7 +179,6 @@ function sayFull(
   { request, socket, head }: Upgrade,
   text: string,
 ): void {
-  if (!offers(request, READS_CODES)) return rejectUpgrade(socket, 503, text)
   server.handleUpgrade(request, socket, head, (webSocket) => {
     webSocket.addEventListener('error', () => undefined)
     webSocket.send(refusalFrame(text, 'accept-failed'))

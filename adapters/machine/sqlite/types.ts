@@ -96,7 +96,7 @@ export interface SqliteMachine<C, R, Q = never, A = never> extends DurableMachin
   read<T>(use: (db: ReadonlyDatabase) => T): Promise<T>
 }
 
-/** A cluster that release 0.2 began may have no clock: see docs/changelog/old-releases.md#sqlite-from-02. */
+/** A cluster that release 0.2 began may have no clock: see docs/changelog/old-releases.md#what-a-seal-corrects. */
 export interface SqliteContext extends Position, Partial<Clock> {
   /** The number of migrations that the database has at this entry. */
   readonly version: number

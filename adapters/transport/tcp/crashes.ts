@@ -4,7 +4,7 @@ import { callHere } from '../../disk/calls.ts'
 import type { SocketLike } from '../../net/connection.ts'
 import type { ConnectionFailure } from '../../net/failure.ts'
 
-/** The number of the last ping of a process that crashes. To earlier versions it is a ping like any other. */
+/** The number of the last ping of a process that crashes. */
 export const CRASH_PING = Number.MAX_SAFE_INTEGER
 
 /** Higher exit codes name a signal from outside. */

@@ -1,12 +1,7 @@
 import { createHash } from 'node:crypto'
 import { isText } from '../../net/hello.ts'
 
-/**
- * What a server supports beyond the first version of the protocol. The names follow the incarnation in its
- * hello, which servers of the first version only compare.
- */
-export type Feature = 'identity' | 'parts' | 'full'
-
+/** Each release but 0.1 has these words behind the incarnation in its hello, and 0.9 reads them. */
 const WORDS = '+parts+identity+full'
 
 /** Adds to the incarnation what this server supports. */
@@ -17,5 +12,4 @@ export function withFeatures(incarnation: string): string {
   return createHash('sha256').update(incarnation).digest('hex') + WORDS
 }
 
-export const understands = (incarnation: string, feature: Feature): boolean =>
-  incarnation.split('+').includes(feature, 1)
+export const hasFeatures = (incarnation: string): boolean => incarnation.includes(WORDS)

@@ -16,12 +16,14 @@ import {
 import { decodeNumber, encodeHello, encodeNumber, type Hello } from '../../net/hello.ts'
 import { ANY_SERVER } from '../../net/security/identity.ts'
 import type { Security } from '../../net/security/security.ts'
+import type { ReleaseCheck } from './releaseCheck.ts'
 
 /** What a handshake needs to know of the server at the other end. */
 export interface HandshakePeer {
   readonly id: string
   /** Whether this end opens the connections with the peer: the server with the smaller id does. */
   readonly isOpenedHere: boolean
+  readonly release: Pick<ReleaseCheck, 'checkHello'>
   /** The number of the next connection that this end opens. */
   readonly nextNumber: () => number
   /**
@@ -71,6 +73,7 @@ export function clientHandshake<P extends HandshakePeer>(
           const hello = readHello(answer, 'welcome')
           if (hello.from !== peer.id) throw wrongServer(peer.id, hello.from)
           checkHello(hello, proven, self)
+          peer.release.checkHello(hello.incarnation)
           return hello
         }),
       )
@@ -104,6 +107,7 @@ export function serverHandshake<P extends HandshakePeer>(
     }).pipe(
       concatMap((hello) => {
         const peer = findPeer(hello.from)
+        peer.release.checkHello(hello.incarnation)
         return peer.admit(hello.incarnation).pipe(
           tap(() => connection.write(frame('welcome', helloTo(peer.id, self)))),
           concatMap(() => open(connection, peer, hello)),

@@ -21,25 +21,18 @@ import { decodeIdentity, isSameIdentity } from './clusterIdentity.ts'
 import { alertIfBusy, CRASH_PING, isCrashAlert } from './crashes.ts'
 import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure, showId } from '../../net/failure.ts'
-import { understands } from './features.ts'
 import { frame, type Frame, malformed, type Malformed } from '../../net/frame.ts'
 import type { HandshakePeer, PeerSession } from './handshake.ts'
 import { decodeNumber, encodeNumber } from '../../net/hello.ts'
 import { KeepAlive } from '../../net/keepAlive.ts'
 import type { Report } from '../../net/notices.ts'
 import { Sender, SOCKET_BYTES } from './sender.ts'
+import { ReleaseCheck } from './releaseCheck.ts'
 
 /** Bytes that wait for a disconnected peer. Old messages are useless to it. */
 const DISCONNECTED_QUEUE_BYTES = 64 * 1024
 
 const NO_CONTENT: Message = { type: 'heartbeatReply', term: 0, round: 0 }
-
-const TOO_OLD =
-  'it runs an earlier version, which cannot read the log of a recovered cluster: upgrade it'
-
-/** Whether the message has entries that servers without the feature `identity` cannot read. */
-const hasSkips = (message: Message): boolean =>
-  message.type === 'append' && message.batches.some(({ kind }) => kind === 'skip')
 
 /** What a peer needs of this server. */
 export interface PeerContext {
@@ -59,14 +52,13 @@ export interface PeerContext {
 export class Peer implements HandshakePeer {
   /** Whether this end opens the connections with the peer: the server with the smaller id does. */
   readonly isOpenedHere: boolean
+  readonly release: ReleaseCheck
 
   readonly #sender = new Sender()
   readonly #isUp$ = new BehaviorSubject(false)
   readonly #pongs$ = new Subject<number>()
   #session: PeerSession | undefined
   #incarnation: string | undefined
-  /** Whether the peer can read entries of the kind `skip`, going by its latest connection. */
-  #readsSkips = true
   #probes = 0
   #keepAlive: KeepAlive | undefined
   #sent = 0
@@ -81,6 +73,7 @@ export class Peer implements HandshakePeer {
     private readonly context: PeerContext,
   ) {
     this.isOpenedHere = context.id < id
+    this.release = new ReleaseCheck(id)
   }
 
   /** Whether there is a connection. Subscribers get the present value first. */
@@ -107,7 +100,6 @@ export class Peer implements HandshakePeer {
     const length = headLength(message) + bodyBytes
     if (length > maxFrameBytes)
       return this.#reportUnsent(`${length} bytes, over maxFrameBytes ${maxFrameBytes}`)
-    if (!this.#readsSkips && hasSkips(message)) return this.#reportUnsent(TOO_OLD)
     const limit = this.#session ? maxQueueBytes : Math.min(maxQueueBytes, DISCONNECTED_QUEUE_BYTES)
     const dropped = this.#sender.send(envelope, bodyBytes, limit)
     if (dropped > 0 && this.#session !== undefined) {
@@ -170,7 +162,6 @@ export class Peer implements HandshakePeer {
     // A restarted peer has no use for messages to its earlier incarnation.
     if (this.#incarnation !== undefined && this.#incarnation !== incarnation) this.#sender.clear()
     this.#incarnation = incarnation
-    this.#readsSkips = understands(incarnation, 'identity')
     this.#session = session
     this.#keepAlive = new KeepAlive(connection)
     this.#isFull = false
@@ -184,7 +175,7 @@ export class Peer implements HandshakePeer {
     const remark = this.isConfigured ? '' : ', which `peers` does not name'
     this.context.report('peer-connected', `connected with ${showId(this.id)}${remark}`, this.id)
     this.#isUp$.next(true)
-    this.#sender.open(connection, incarnation)
+    this.#sender.open(connection)
   }
 
   /** Tells the peer that this process ends by an error of its own. */
@@ -239,11 +230,16 @@ export class Peer implements HandshakePeer {
     this.context.report('peer-crashed', `${showId(this.id)} exits with an error`, this.id)
   }
 
-  #onFrame({ connection }: PeerSession, { type, head, body, bodyCrc }: Frame): Malformed | void {
+  #onFrame(
+    { connection, incarnation }: PeerSession,
+    { type, head, body, bodyCrc }: Frame,
+  ): Malformed | void {
     switch (type) {
       case 'message': {
         const message = decode(head, body)
         if (message.type === 'malformed') return message
+        const refusal = this.release.refusalOf(incarnation, message)
+        if (refusal !== undefined) return connection.close(refusal)
         if (message.type === 'append' && message.batches.length === 1) {
           cacheChecksum(message.batches[0]!.bytes, bodyCrc)
         }

@@ -2,7 +2,6 @@ import type { Envelope } from '../../../lib/protocol/messages.ts'
 import type { Identity } from '../../../lib/protocol/types.ts'
 import { encodeIdentity, isSameIdentity } from './clusterIdentity.ts'
 import type { Connection } from '../../net/connection.ts'
-import { understands } from './features.ts'
 import { frame } from '../../net/frame.ts'
 import { Outbox } from './outbox.ts'
 import { PART_BYTES, Parts } from './parts.ts'
@@ -33,9 +32,6 @@ export class Sender {
   #isCongested = false
   /** The message that is being sent in parts. */
   #parts: Parts | undefined
-  #supportsParts = false
-  #supportsIdentity = false
-  #supportsFull = false
   /** The latest identity of this server, for all peers. */
   #identity: Identity | undefined
   /** The identity that was last sent on this connection. */
@@ -58,13 +54,10 @@ export class Sender {
   }
 
   /** Sends on this connection from now on. */
-  open(connection: Connection, incarnation: string): void {
+  open(connection: Connection): void {
     this.#connection = connection
     this.#parts = this.#sentIdentity = undefined
     this.#isCongested = false
-    this.#supportsParts = understands(incarnation, 'parts')
-    this.#supportsIdentity = understands(incarnation, 'identity')
-    this.#supportsFull = understands(incarnation, 'full')
     connection.socket.on('drain', this.#flush)
     this.#flush()
   }
@@ -119,10 +112,8 @@ export class Sender {
     if (small === undefined && this.#parts !== undefined) return this.#addPart(this.#parts)
     const { envelope, bodyBytes } = small ?? this.#outbox.shift()!
     const { identity, message } = envelope
-    // A server of an earlier version would close the connection.
-    if (message.type === 'full' && !this.#supportsFull) return
     this.#sendIdentity(identity)
-    if (this.#supportsParts && bodyBytes > WHOLE_BYTES) {
+    if (bodyBytes > WHOLE_BYTES) {
       this.#parts = new Parts(envelope)
       this.#writer.addFrame(this.#parts.begin())
     } else this.#writer.add(message, bodyBytes)
@@ -137,7 +128,7 @@ export class Sender {
 
   /** The peer applies an identity to all messages behind it. */
   #sendIdentity(identity: Identity | undefined): void {
-    if (identity === undefined || !this.#supportsIdentity) return
+    if (identity === undefined) return
     if (isSameIdentity(identity, this.#sentIdentity)) return
     this.#sentIdentity = identity
     this.#writer.addFrame(frame('identity', encodeIdentity(identity)))

@@ -54,9 +54,7 @@ async function seal(services: AskingServices, { body }: RequestContext): Promise
 async function askLeader(services: AskingServices, fields: object): Promise<HttpReply> {
   const { leader } = currentStatus(services.node)
   if (leader === undefined) throw new NotLeader(undefined)
-  const reply = await askMember(services, leader, '/seal', fields)
-  if (reply.status !== 404) return reply
-  throw blocked([leader], `the leader ${leader} runs rxraft 0.7 or earlier`)
+  return askMember(services, leader, '/seal', fields)
 }
 
 function refuseUnlessAllHave(level: number, members: readonly MemberCode[]): void {
@@ -69,7 +67,7 @@ function refuseUnlessAllHave(level: number, members: readonly MemberCode[]): voi
   }
   const reasons = lacking.map(({ id, code }) =>
     code === undefined
-      ? `${id} does not answer, or runs rxraft 0.2 or older`
+      ? `${id} does not answer`
       : `${id} runs a release whose highest level is ${code.level}`,
   )
   throw blocked(idsOf(lacking), reasons.join('; '))

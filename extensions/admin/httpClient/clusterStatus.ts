@@ -10,12 +10,12 @@ import type { Waiting } from '../anyNode.ts'
 /** Body of `GET /status`. */
 export interface StatusBody {
   readonly id: string
-  /** Name of the cluster. Servers of version 0.1.0 do not send it. */
+  /** Name of the cluster. */
   readonly cluster?: string
   /** Identity of the cluster, 32 hexadecimal digits. `null` until the members have agreed on it. */
   readonly identity?: string | null
   /**
-   * Servers that must be upgraded before the cluster gets an identity. Only the leader knows them.
+   * Servers that must run before the cluster gets an identity. Only the leader knows them.
    */
   readonly unidentified?: readonly string[]
   /** Addresses of the server, as its own options say. */
@@ -26,13 +26,13 @@ export interface StatusBody {
   readonly commitIndex: number
   readonly appliedIndex: number
   readonly isCaughtUp?: boolean
-  /** Why the server knows no leader. Servers of version 0.1.0 do not send it. */
+  /** Why the server knows no leader. */
   readonly whyNoLeader?: string | null
   readonly lastIndex: number
   readonly snapshotIndex: number
   readonly members: readonly MemberInfo[]
   readonly version?: string
-  /** Servers up to 0.7 and witnesses do not send it. */
+  /** Witnesses do not send it. */
   readonly level?: number
   /** The highest version of the machine in the code of each server. */
   readonly versions?: Readonly<Record<string, number>>
@@ -118,5 +118,5 @@ export function formatCluster({ cluster = '', identity, unidentified = [] }: Sta
   if (typeof identity === 'string') return `, cluster "${cluster}" ${shortIdentity(identity)}`
   const [first, ...others] = unidentified
   if (first === undefined) return ''
-  return `, no identity yet: ${unidentified.join(', ')} ${others.length === 0 ? 'runs' : 'run'} an earlier version, or not at all`
+  return `, no identity yet: ${unidentified.join(', ')} ${others.length === 0 ? 'has' : 'have'} not stored it`
 }

@@ -41,7 +41,7 @@ export async function requestWithRetry(
         toClientError,
       )
       if (isRepeatable && isUnknown(outcome)) unknown = outcome
-      else if (!isRetryable(outcome) && !(unknown && isMisread(outcome)))
+      else if (!isRetryable(outcome))
         return unwrap(isResult(outcome) ? outcome : (unknown ?? outcome))
       outcomes.push(outcome)
     }
@@ -111,10 +111,6 @@ const isResult = (outcome: HttpResponse | ClientError): boolean =>
 
 /** Statuses with which the cluster's state answers a write that changes nothing. */
 const RESULTS = [404, 409, 412, 422]
-
-/** An older server may refuse a write that a newer one has carried out, so this tells nothing about earlier attempts. */
-const isMisread = (outcome: HttpResponse | ClientError): boolean =>
-  !(outcome instanceof ClientError) && outcome.status === 400
 
 /**
  * Errors after which another server, or the same one a moment later, may respond. During an

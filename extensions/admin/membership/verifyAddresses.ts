@@ -74,7 +74,7 @@ async function addressFault(
 
 type ServerFound = Pick<StatusBody, 'id' | 'cluster' | 'identity' | 'place'>
 
-/** Asks the server at an address who it is. Servers of version 0.1.0 send only their id. */
+/** Asks the server at an address who it is. */
 async function serverAt(
   http: string,
   credentials: CredentialSource | undefined,

@@ -31,7 +31,7 @@ export interface Report {
   readonly campaign?: Campaign | null
 }
 
-/** What a server knows now. A server of an earlier version does not report all of it. */
+/** What a server knows now. */
 export interface Facts {
   /** Another server may answer at the address of a member. */
   readonly id: NodeId
@@ -60,7 +60,7 @@ export interface Facts {
   readonly machineVersion: number
   /** The highest version in the code of this server, and of each member that has named its own. */
   readonly versions: Readonly<Record<NodeId, number>>
-  /** As in the status. Witnesses and servers up to 0.7 report neither. */
+  /** As in the status. Witnesses report neither. */
   readonly level: number | null
   readonly seal: DueSeal | null
   /** Number of keys. */
@@ -76,7 +76,7 @@ export interface Facts {
   readonly stored: number
   /** Directory of the log. */
   readonly data: string
-  /** Its clients, and the refusals since its start. Servers up to 0.6 do not count them. */
+  /** Its clients, and the refusals since its start. */
   readonly clients: Readonly<ClientCounts> | null
   /** Only a leader that runs `archive` has them. */
   readonly archives: readonly ArchiveStatus[] | null

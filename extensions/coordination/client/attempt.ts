@@ -21,7 +21,7 @@ export interface Job<T> extends Held {
   readonly key: string | undefined
   /** 1 at the first start. */
   readonly attempt: number
-  /** An error of this attempt fails the job for good. Absent until every member runs 0.4 or later. */
+  /** An error of this attempt fails the job for good. Absent until a cluster that 0.3 or earlier began has switched its rules. */
   readonly isLastAttempt?: boolean
   /** The time for which a stored schedule has added the job, even if it runs late. Absent in other jobs. */
   readonly due?: Date

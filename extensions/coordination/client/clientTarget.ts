@@ -19,7 +19,7 @@ import { randomName, runtime } from '../ambient.ts'
 import { ifCoordinating } from '../checkMachine.ts'
 import { PART, type Topic } from '../protocol.ts'
 import { retryFailedChecks } from './failedChecks.ts'
-import { explainRefusals } from './oldServers.ts'
+import { explainRefusals } from './refusals.ts'
 import { warnOnce } from './options.ts'
 import { presenceOf, type Presences, type PresenceSource } from './presence.ts'
 import { Takers } from './takers.ts'
@@ -80,22 +80,19 @@ export function clientTarget(client: CoordinationClient, given: Given): Target {
       const options = login && hasLogins ? { [LOGIN]: login, ...within(timeout) } : within(timeout)
       return ifCoordinating(client, options, () =>
         boundary.inner(client, 'propose')([PART, command], options),
-      ).pipe(
-        map(({ result }) => result),
-        explainRefusals,
-      )
+      ).pipe(map(({ result }) => result))
     },
     query: (query, timeout) =>
       ifCoordinating(client, within(timeout), () =>
         boundary.inner(client, 'query')([PART, query], within(timeout)),
-      ).pipe(explainRefusals),
+      ),
     changes,
     askForTime: () =>
       changes({ type: 'time', name: '-' }).pipe(
         filter((time) => time !== null),
         take(1),
         filter((time) => typeof time === 'number'),
-        // Servers of version 0.3 refuse the topic.
+        // `allow` can refuse the topic.
         catchError(() => EMPTY),
       ),
     onStop: () => Subscription.EMPTY,

@@ -55,7 +55,7 @@ import { createAlarms } from './alarms.ts'
 import { CheckedClock } from './clock.ts'
 import { inSubscriberContext } from './context.ts'
 import { CHECK_RETRY_DELAY, hasCheckFailed } from './failedChecks.ts'
-import { lacksRequestedRule } from './oldServers.ts'
+import { lacksRequestedRule } from './refusals.ts'
 import type { Presence } from './presence.ts'
 import { RoundTrips } from './roundTrips.ts'
 import { firstProbes, laterProbes, PROBE, quickProbes, untilUpgraded } from './rules.ts'
@@ -95,7 +95,7 @@ export class Link {
   readonly #window = createWindow(WINDOW)
   readonly #attempts = new UpgradeAttempts()
   readonly presence: Presence
-  /** Emits when the node stops or the client is closed, but never for a client of servers of version 0.2. */
+  /** Emits when the node stops or the client is closed, but never for a client whose watch of its process is refused. */
   readonly closed$: Observable<unknown>
   /** The cluster has at least these rules. 0 stands for those of version 0.2. */
   rules = 0

@@ -23,7 +23,7 @@ export class Presence {
   readonly takers: Takers
   readonly #requests$ = new Subject<Request>()
   readonly requests$ = this.#requests$.asObservable()
-  /** Servers of version 0.2 refuse the watch. */
+  /** `allow` can refuse the watch. */
   readonly #state$ = new BehaviorSubject<'new' | 'open' | 'refused' | 'closed'>('new')
   readonly state$ = this.#state$.asObservable()
   /** Counts the requests, so that a session finds those that came while it held nothing. */

@@ -208,7 +208,6 @@ export function createQueue<T, R>(context: QueueContext, producer: Producer): Qu
     },
     async jobs(state, options = {}) {
       const { limit = 100, offset = 0, after } = options
-      // A server of version 0.2 would ignore the offset, but refuses the other type.
       const type = offset === 0 ? 'jobs' : 'laterJobs'
       const page = { name, state, limit, offset }
       const query: JobsQuery =

@@ -2,7 +2,7 @@ import { defer, tap, type Observable } from 'rxjs'
 import { Timeout } from 'rxraft'
 import type { Result } from '../protocol.ts'
 import { SINCE, type Rule } from '../rules.ts'
-import { oldRules } from './oldServers.ts'
+import { oldRules } from './refusals.ts'
 
 /** A cluster that can switch its rules does so within about half as many commits. */
 const ENOUGH_PROBES = 8

@@ -45,7 +45,7 @@ interface Step {
   readonly found?: Overview
 }
 
-/** Clients up to 0.6 need the whole answer at once. */
+/** A query without `askInSteps` gets the whole answer at once. */
 const takesSteps = (query: Query): boolean => 'inSteps' in query
 
 export function answerQuery(tables: Tables, query: Query): QueryResult {

@@ -42,7 +42,7 @@ export const absencesOf = (
 ): Observable<readonly [Members, Absences]> =>
   new Observable((subscriber) => {
     const watch = new AbsenceWatch(node, (...both) => subscriber.next(both))
-    const received$ = ignoreError(node.tools?.received$)
+    const received$ = ignoreError(node.tools.received$)
     subscriber.add(ignoreError(node.members$).subscribe((it) => watch.onMembers(it)))
     subscriber.add(ignoreError(node.leader$).subscribe((it) => watch.onLeader(it?.id)))
     subscriber.add(notices$.subscribe((it) => watch.onNotice(it)))
@@ -73,7 +73,7 @@ class AbsenceWatch {
   onLeader(leader: string | undefined): void {
     this.#leader = leader
     if (leader === this.node.id) this.#share()
-    else if (leader !== undefined && this.node.tools?.connected()?.includes(leader))
+    else if (leader !== undefined && this.node.tools.connected()?.includes(leader))
       this.#tell(leader)
   }
 
@@ -91,7 +91,7 @@ class AbsenceWatch {
     const { id: own, tools } = this.node
     const changed = told.filter(([id, news]) => {
       // A connection of its own shows a server more than others can tell.
-      if (id === own || tools?.peer(id).isConnected === true)
+      if (id === own || tools.peer(id).isConnected === true)
         return !this.#known.has(id) && this.#note(id, 'back')
       return (news !== 'back' || from === this.#leader) && this.#note(id, news)
     })
@@ -131,7 +131,7 @@ class AbsenceWatch {
 
   #tell(to: string): void {
     const news = [...this.#known].slice(-MAX_NEWS).map(([id, it]) => [id, it?.reason ?? 'back'])
-    this.node.tools?.send(to, new TextEncoder().encode(TAG + JSON.stringify(news)))
+    this.node.tools.send(to, new TextEncoder().encode(TAG + JSON.stringify(news)))
   }
 }
 

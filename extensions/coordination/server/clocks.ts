@@ -18,7 +18,7 @@ import { wallClock } from '../ambient.ts'
 import { MAX_SKEW } from '../protocol.ts'
 import { ignoreError, type CoordinationNode } from './node.ts'
 
-/** Milliseconds for the answers. Servers of version 0.3, and those that never coordinate, give none. */
+/** Milliseconds for the answers. Servers that never coordinate give none. */
 const POLL_TIMEOUT = 1000
 /** Milliseconds between two questions, which may get lost. */
 const ASK_INTERVAL = 100

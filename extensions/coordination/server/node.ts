@@ -6,14 +6,9 @@ import { PART, type Command, type QueryResult, type Result } from '../protocol.t
 /** A node whose machine has the part `coordination`. */
 export type CoordinationNode = Pick<
   RaftNode<unknown, unknown, unknown, unknown>,
-  'id' | 'scheduler' | 'submit' | 'query' | 'commits$' | 'restored$' | 'leader$'
+  'id' | 'scheduler' | 'submit' | 'query' | 'commits$' | 'restored$' | 'leader$' | 'tools'
 > &
-  Partial<
-    Pick<
-      RaftNode<unknown, unknown>,
-      'status$' | 'members$' | 'trace$' | 'seal' | 'onStop' | 'tools'
-    >
-  >
+  Partial<Pick<RaftNode<unknown, unknown>, 'status$' | 'members$' | 'trace$' | 'seal' | 'onStop'>>
 
 /** Like `node.apply`, but without a promise, which would not settle in virtual time. */
 export const submitTo = (

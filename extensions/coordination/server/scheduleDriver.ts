@@ -84,7 +84,7 @@ export class ScheduleDriver {
       wall: () => wallClock(node),
       monotonic: () => scheduler.now(),
       majority$,
-      warn: (message) => tools?.report('clock-outvoted', message),
+      warn: (message) => tools.report('clock-outvoted', message),
     })
   }
 
@@ -224,7 +224,7 @@ export class ScheduleDriver {
   #warn(code: string, message: string): void {
     if (this.#warnings.has(message) || this.#warnings.size >= MAX_WARNINGS) return
     this.#warnings.add(message)
-    this.node.tools?.report(code, message)
+    this.node.tools.report(code, message)
   }
 }
 

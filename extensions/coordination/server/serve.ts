@@ -3,9 +3,7 @@ import {
   defaultIfEmpty,
   endWith,
   filter,
-  identity,
   ignoreElements,
-  map,
   merge,
   mergeWith,
   NEVER,
@@ -27,7 +25,6 @@ import { Observers } from '../observers.ts'
 import {
   isForPart,
   PART,
-  type Call,
   type Command,
   type Result,
   type Topic,
@@ -90,11 +87,11 @@ class Server {
     restored$.subscribe(() => this.#observers.notifyAll(null))
     this.#schedules = new ScheduleDriver(node, this.time$)
     this.#startTasks(merge(leader$.pipe(filter(Boolean)), restored$))
-    node.tools?.reportUse?.('schedules', usesSchedules(node, merge(this.#scheduling$, restored$)))
+    node.tools.reportUse('schedules', usesSchedules(node, merge(this.#scheduling$, restored$)))
     // The last lines must come while `trace$` is still open.
-    const end$ = node.tools?.ending$ ?? this.stopped$
+    const end$ = node.tools.ending$
     ignoreError(this.#troubles$.pipe(describeTroubles(node.scheduler, end$))).subscribe(
-      ([code, message]) => node.tools?.report(code, message),
+      ([code, message]) => node.tools.report(code, message),
     )
     // Each step is in `trace$`, so the filter comes first.
     const notices$ = ignoreError(
@@ -220,8 +217,7 @@ export function serveCoordination(node: CoordinationNode): CoordinationServer {
       if (!isForPart(what)) throw new ConfigError('topic', what, `['${PART}', { type, name }]`)
       check.topic(what[1], 'topic')
       const topic = what[1] as Topic
-      const isOld = topic.type === 'queue' && topic.knowsFew !== true
-      const changes$ = server.changes(topic).pipe(isOld ? wakeAllOfFew : identity)
+      const changes$ = server.changes(topic)
       const source = { from: 1, ...sourceOf(changes$) }
       if (topic.type !== 'process') return source
       server.deaths.onReturn(topic.name)
@@ -235,15 +231,6 @@ export function serveCoordination(node: CoordinationNode): CoordinationServer {
     },
   }
 }
-
-const isAmongFew = (wakeUp: unknown): wakeUp is Call => (wakeUp as Call | null)?.isAmongFew === true
-
-/** Workers up to 0.7 would wait ten times as long for a dead one, so they get the wake-ups of their own release. */
-const wakeAllOfFew = (wakeUps$: Observable<unknown>): Observable<unknown> =>
-  wakeUps$.pipe(
-    filter((wakeUp) => !isAmongFew(wakeUp) || wakeUp.first !== ''),
-    map((wakeUp) => isAmongFew(wakeUp) || wakeUp),
-  )
 
 /** Keeps no history: each connection begins with `null`, and its indexes only count the events. */
 function sourceOf(changes: Observable<unknown>): WatchSource<unknown> {

@@ -53,7 +53,7 @@ function removeOnce(node: CoordinationNode): Observable<unknown> {
     reduce((sum, { count }) => sum + count, 0),
     tap((count) => {
       const message = `a server is at its limit, so the cluster removes its oldest done jobs: lower keep or keepBytes of the workers, or raise the limit`
-      if (count > 0) node.tools?.report('done-jobs-removed', message)
+      if (count > 0) node.tools.report('done-jobs-removed', message)
     }),
   )
 }

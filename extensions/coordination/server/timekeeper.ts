@@ -50,7 +50,7 @@ export class Timekeeper {
     this.#isStarted = true
     const { scheduler, tools } = this.node
     const { now, wall = Infinity } = this.#clock
-    const restoredAt = tools?.restoredAt() ?? 0
+    const restoredAt = tools.restoredAt() ?? 0
     if (restoredAt > (this.#clock.wall ?? 0)) this.#restored = { restored: this.#clock.timers }
     const untilRestore = Math.max(0, restoredAt - wall)
     const downtime = Math.min(wallClock(this.node) - wall, untilRestore + MAX_DOWNTIME)

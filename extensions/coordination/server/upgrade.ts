@@ -84,11 +84,11 @@ export const upgradeOnRequest = (
   )
 
 const hasLevelOf = ({ tools }: CoordinationNode, rules: RuleSet): boolean =>
-  (tools?.level?.() ?? 0) >= levelOf(rules)
+  tools.level() >= levelOf(rules)
 
 /** Never asks for the seal, so an upgraded cluster keeps its way back. */
 const whenAllowed = (node: CoordinationNode, rules: RuleSet): Observable<unknown> =>
-  (node.tools?.steps$ ?? EMPTY).pipe(
+  node.tools.steps$.pipe(
     startWith(undefined),
     filter(() => hasLevelOf(node, rules)),
     take(1),

@@ -21,7 +21,7 @@ export class Removed extends Error {
 
 /** Body of `GET /members`. */
 export interface Membership {
-  /** Name of the cluster. Servers of version 0.1.0 do not send it. */
+  /** Name of the cluster. */
   readonly cluster?: string
   /** Identity of the cluster, if it has one yet. */
   readonly identity?: string | null

@@ -56,12 +56,6 @@ function recordCopy(turn: Turn): Turn {
   return setAudit(saved, { request: undefined, runs: [], replacingSince: undefined })
 }
 
-/** Earlier releases apply no command while they hash. */
-export const canAllScan = (state: State): boolean =>
-  otherFullMembers(state)
-    .map((id) => peerOf(state, id))
-    .every(({ level, report }) => level === 0 || report?.machine?.canScan === true)
-
 function requestBarrier(before: Turn): Turn {
   const { state, at } = before
   const { config, appliedIndex: applied, comparison } = state
@@ -80,7 +74,6 @@ function requestBarrier(before: Turn): Turn {
   const hasAnswered = (id: NodeId) => peerOf(state, id).askedAt >= comparison.polls.audit.since
   const areKnown = waited(turn, 'audit') >= ASK_MS || otherFullMembers(state).every(hasAnswered)
   if (!areKnown || !isDue(turn, 'barrier', ASK_MS)) return turn
-  if (!canAllScan(state)) return goOn(turn, 'a member runs an earlier release')
   return requestControl(setPoll(turn, 'barrier', { askedAt: at }), { type: 'barrier', ticket })
 }
 

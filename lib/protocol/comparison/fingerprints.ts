@@ -4,7 +4,6 @@ import type { StateFingerprint } from '../messages.ts'
 import type { Fingerprints } from '../state.ts'
 import { peerOf, updatePeer } from './peers.ts'
 import { send, update, type Turn } from '../turn.ts'
-import { allows } from '../additions/levels/levels.ts'
 import type { Finding, Peer } from './state/comparison.ts'
 import { firstOther } from './state/manifest.ts'
 import { isUnchecked } from './state/replay.ts'
@@ -77,7 +76,7 @@ function compare(
 
 /** Compares the fingerprint of a peer with this server's own at the same entry. */
 export function compareFingerprints(
-  { fingerprints: before, level }: Peer,
+  { fingerprints: before }: Peer,
   taken: readonly Fingerprint[],
   theirs: Fingerprint,
   at: Millis,
@@ -85,7 +84,7 @@ export function compareFingerprints(
   const { index } = theirs
   const ours = taken.find((fingerprint) => fingerprint.index === index)
   if (ours === undefined || index < (before.conflict?.index ?? before.agreed)) return before
-  const values = valuesToCompare(ours, theirs, level)
+  const values = valuesToCompare(ours, theirs)
   if (values === undefined) return before
   const [own, other, component] = values
   if (own === other) return { agreed: index, ...lackedBy(theirs, ours) }
@@ -108,13 +107,12 @@ function lackedBy({ components }: Fingerprint, own: Fingerprint): Pick<Finding, 
 function valuesToCompare(
   own: Fingerprint,
   other: Fingerprint,
-  level: number,
 ): readonly [own: string, other: string, component?: string | undefined] | undefined {
   if (own.components && other.components) {
     const [name, ours = '', theirs = ''] = firstOther(own.components, other.components) ?? []
     return [ours, theirs, name]
   }
-  const hasBetter = allows(level, 'namedComponents') && (own.components ?? other.components)
+  const hasBetter = own.components ?? other.components
   return hasBetter && own.value !== other.value ? undefined : [own.value, other.value]
 }
 
@@ -124,7 +122,7 @@ export function sendFingerprint(turn: Turn): Turn {
   const latest = fingerprints.taken.at(-1)
   if (latest === undefined || role.type !== 'leader') return turn
   if (role.round % HEARTBEATS_PER_FINGERPRINT !== 0) return turn
-  // Followers of earlier versions stop at a mismatch, so a leader that may be wrong keeps quiet.
+  // A mismatch alarms the followers, so a leader that may be wrong keeps quiet.
   if (turn.state.comparison.difference !== undefined) return turn
   const { index, value } = latest
   return role.progress.reduce(

@@ -1,6 +1,5 @@
-import { allows } from '../additions/levels/levels.ts'
 import { canAnswer } from '../additions/health/readiness.ts'
-import { lacksSpace, leaderOf, type State } from '../state.ts'
+import { lacksSpace, type State } from '../state.ts'
 import { peerOf } from './peers.ts'
 import { conflictWith, type Difference, type Findings } from './state/comparison.ts'
 import {
@@ -64,10 +63,7 @@ export function voteOf(state: State, { conflicts }: StartCheck, id: NodeId) {
   const [own, other] = manifestsOf(state, id)
   const found = fatal('handler', conflicts.get(id)) ?? (own && other && compare(state, own, other))
   if (found !== undefined) return { ...found, id }
-  if (own && other) return 'agrees'
-  const knowsChecks = (peer = id): boolean =>
-    !conflicts.has(peer) || allows(peerOf(state, peer).level, 'namedComponents')
-  return knowsChecks(id) && knowsChecks(leaderOf(state)) ? 'awaited' : 'abstains'
+  return own && other ? 'agrees' : 'awaited'
 }
 
 const fatal = (reason: Mismatch['reason'], where: string | undefined) =>

@@ -175,7 +175,7 @@ export class UpgradeBlocked extends RaftError {
     const reasons = lacking.map((id) =>
       Object.hasOwn(known, id)
         ? `${id} has ${known[id]! < version ? '' : 'other migrations up to '}version ${known[id]}`
-        : `${id} does not answer, or runs rxraft 0.2 or older`,
+        : `${id} does not answer`,
     )
     super(
       `the upgrade to version ${version} changed nothing, because ${reasons.join('; ')}. ` +

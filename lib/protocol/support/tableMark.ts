@@ -5,14 +5,12 @@ export const TABLE: unique symbol = Symbol.for('rxraft.table')
 export interface Sums {
   /** A field that is `undefined` counts as absent. */
   readonly dataSum: number
-  /** Such a field counts. Servers of release 0.4 compare this one. */
+  /** Such a field counts. Stored fingerprints, and those that a leader sends, have this one. */
   readonly sum: number
 }
 
 /** What a node needs of a table to compare it. Each change keeps the sums up to date. */
-export interface TableHashes extends Omit<Sums, 'dataSum'> {
-  /** A table of release 0.4, in a program with two copies of the package, lacks it. */
-  readonly dataSum?: number
+export interface TableHashes extends Sums {
   /** Hashes each row anew. */
   readonly ofRows: (kind?: keyof Sums) => Iterable<number>
 }

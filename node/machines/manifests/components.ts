@@ -32,7 +32,7 @@ export function componentsOf(machine: Composed, state: unknown, name = ''): read
 function ofTables({ name, machine, state }: Leaf): readonly Component[] {
   if (machine.restore !== undefined || !usesTables()) return []
   return fieldsOf(state).flatMap(([field, value]): Component[] => {
-    const sums = sumsIn(value).map(({ sum, dataSum = sum }) => dataSum)
+    const sums = sumsIn(value).map(({ dataSum }) => dataSum)
     // An empty table equals an absent one. A plain sum would miss a row that is in the wrong table.
     const hash = sums.reduce((all, sum) => (sum === 0 ? all : (all + fnv1a(String(sum))) >>> 0), 0)
     return sums.length === 0 ? [] : [[`tables:${name}:${field}`, String(hash)]]

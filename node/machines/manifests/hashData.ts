@@ -20,7 +20,7 @@ function* definedFieldsOf(value: object): Generator<unknown> {
 }
 
 const WITH_SUMS: Reading = {
-  ofTable: ({ sum, dataSum = sum }) => [dataSum],
+  ofTable: ({ dataSum }) => [dataSum],
   ofObject: definedFieldsOf,
 }
 

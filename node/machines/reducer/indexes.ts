@@ -40,7 +40,6 @@ export function* alignIndexes(
 }
 
 function* reindex(table: MarkedTable, names: readonly string[], path: Path) {
-  // A table of release 0.4, in a program with two copies of the package, lacks the method.
-  const { withIndexes } = table[TABLE] as Partial<TableInternals>
-  return withIndexes === undefined ? table : yield* withIndexes(names, describePath(path))
+  const { withIndexes } = table[TABLE] as TableInternals
+  return yield* withIndexes(names, describePath(path))
 }

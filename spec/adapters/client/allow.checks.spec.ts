@@ -351,7 +351,7 @@ describe('the limits of one connection', () => {
 
 describe('the options', () => {
   it.each([
-    [{ allow: { commands: yes } }, 'one of command, query, commits, watch, oldClient, oldSession'],
+    [{ allow: { commands: yes } }, 'one of command, query, commits, watch'],
     [
       { allow: { query: true } },
       'allow.query is true: it should be a function, such as () => true',

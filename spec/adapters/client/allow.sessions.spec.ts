@@ -3,7 +3,6 @@ import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { firstValueFrom, map, pipe } from 'rxjs'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { ClientSessions } from '../../../adapters/client/serve/clientSessions.ts'
 import { sqlite } from '../../../adapters/machine/sqlite.ts'
 import { memory } from '../../../adapters/storage/memory.ts'
 import type { Storage } from '../../../lib/types/adapterTypes.ts'
@@ -82,14 +81,4 @@ it('a server that has not applied a session yet asks the leader before it decide
   )
   const ann = await RawCaller.to(address, { secret })
   expect(await ann.ask('propose', 1, { session })).toMatchObject({ value: 'counted to 1' })
-})
-
-it("an old client cannot choose the name in another's certificate, and so take its session", async () => {
-  const { node } = (await TestCluster.open('a')).all[0]!
-  const checks = { scheduler: node.scheduler } as never
-  const sessionsOf = (certificate?: string) =>
-    new ClientSessions(node, checks, { certificate } as never, 'ann')
-  const session = await firstValueFrom(sessionsOf('ann').open())
-  expect(sessionsOf('ann').checkOwner(session)).toBeUndefined()
-  expect(sessionsOf().checkOwner(session)).toMatchObject({ code: 'session-expired' })
 })

@@ -6,10 +6,8 @@ import { describe, expect, it } from 'vitest'
 import { REQUESTS } from '../../../adapters/client/serve/requestTable.ts'
 import type { RequestKind } from '../../../adapters/client/server.ts'
 import { formatEntry } from '../../../extensions/admin/access/accessList.ts'
-import type { Session } from '../../../lib/protocol/requests/sessions.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { Stores } from '../../docs/remedies/stores.ts'
-import { containing } from '../../kv/support.ts'
 import { ALL, IN_A_HURRY, logged, traces, watch, yes } from './allowRig.ts'
 import { TestCluster, useWireHere } from './harness.ts'
 import { RawCaller, type RequestType } from './rawCaller.ts'
@@ -25,7 +23,6 @@ interface Row {
 
 /** A new request does not compile without a row. `undefined`: it has no response. */
 const ROWS: Record<RequestType, Row | undefined> = {
-  session: undefined,
   sessionFor: { value: 1, response: 'session' },
   propose: { value: 1, response: 'applied' },
   query: { value: 'count', response: 'answer' },
@@ -108,32 +105,22 @@ describe.each(['tcp', 'ws'] as const)('over %s, on three servers', (wire) => {
     if (refusal?.includes('threw')) expect(messages[0]).toContain(PRIVATE)
   })
 
-  it('each request of a client without a secret is refused, until `oldClient` allows it', async () => {
+  it('each request before the secret ends the connection, and writes nothing', async () => {
     useWireHere(wire)
-    const allow: Record<string, unknown> = { ...ALL }
-    const sites = await TestCluster.open('abc', { allow, watch }, { electionTimeout: [500, 1000] })
-    const leader = await sites.leader()
+    const leader = await (await TestCluster.open('a', { watch })).leader()
+    const session = await (await RawCaller.to(leader.address)).open(1)
     const before = await traces(leader.node)
-    const old = await RawCaller.to(leader.address, { secret: null })
-    const none = (await old.ask('session')).value as Session
     for (const { type, value } of rows) {
-      expect(await old.ask(type, value, { session: none, number: 1 }), type).toMatchObject({
-        type: 'rejected',
-        value: containing('upgrade this client, or add a function `oldClient`'),
-      })
+      const stranger = await RawCaller.to(leader.address, { secret: null })
+      const id = stranger.send(type, value, { session, number: 1 })
+      await expect.poll(() => stranger.raw.isClosed).toBe(true)
+      expect(stranger.responses.filter((it) => it.id === id)).toEqual([])
     }
-    // A secret does not open a session without a command.
-    expect(await (await RawCaller.to(leader.address)).ask('session')).toMatchObject({ value: none })
     expect(await traces(leader.node)).toEqual(before)
-
-    allow['oldClient'] = yes
-    const session = (await old.ask('session')).value as Session
-    for (const { type, value, response } of rows)
-      expect((await old.ask(type, value, { session, number: 1 })).type).toBe(response)
   })
 
   it.each([
-    ['`allow`', { allow: { ...ALL, oldClient: yes, oldSession: yes } }],
+    ['`allow`', { allow: ALL }],
     ['no check', {}],
   ])("with %s, another client's numbers get nothing and change nothing", async (_, options) => {
     useWireHere(wire)
@@ -145,12 +132,12 @@ describe.each(['tcp', 'ws'] as const)('over %s, on three servers', (wire) => {
     let leader = await sites.leader()
     const secret = new Uint8Array(16)
     const ann = await RawCaller.to(leader.address, { secret, name: 'ann' })
-    const old = await RawCaller.to(leader.address, { secret: null, name: 'old' })
+    const eve = await RawCaller.to(leader.address, { name: 'eve' })
     const anns = await ann.open(1)
-    const olds = (await old.ask('session')).value as Session
+    const eves = await eve.open(1)
     const stream = ann.send('commits', undefined, { number: 1 })
     await ann.ask('propose', 1, { session: anns })
-    await old.ask('propose', 1, { session: olds })
+    await eve.ask('propose', 1, { session: eves })
     // The server opens sessions in two ways: for `apply`, and on request.
     const { lastIndex, term } = await traces(leader.node)
     await leader.node.apply(1)
@@ -161,9 +148,9 @@ describe.each(['tcp', 'ws'] as const)('over %s, on three servers', (wire) => {
       const before = await traces(leader.node)
       const next = { index: before.lastIndex + 1, term: before.term }
       for (const { address } of sites.all) {
-        const bobs = [{ name: 'old' }, { name: 'ann', secret: null }]
+        const bobs = [{ name: 'eve' }, { name: 'ann' }]
         for (const bob of await Promise.all(bobs.map((it) => RawCaller.to(address, it)))) {
-          for (const session of [anns, olds, ...servers, next]) {
+          for (const session of [anns, eves, ...servers, next]) {
             const answers = [0, number].map((it) => bob.ask('propose', 7, { session, number: it }))
             for (const { type } of await Promise.all(answers)) expect(type).toBe('session-expired')
           }
@@ -253,14 +240,12 @@ it('the tokens of `rxraft serve` decide each request, on three servers', async (
     }
     const { sessions } = await statusOf(leader)
     expect(sessions).toBeGreaterThan(0)
-    for (const more of [{}, { secret: null }]) {
-      const bob = await as('bob', leader, more)
-      for (const it of [0, number])
-        expect((await bob.ask('propose', put('bob/x'), { session, number: it })).type).toBe(
-          'session-expired',
-        )
-      await (await as('reader', leader, more)).ask('session')
-    }
+    const bob = await as('bob', leader)
+    for (const it of [0, number])
+      expect((await bob.ask('propose', put('bob/x'), { session, number: it })).type).toBe(
+        'session-expired',
+      )
+    await (await as('reader', leader)).ask('sessionFor', put('ann/x'))
     expect(await statusOf(leader)).toMatchObject({ sessions })
     if (isLast) break
     await stores.stop(leader)

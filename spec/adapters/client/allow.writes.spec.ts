@@ -53,7 +53,7 @@ async function open(options: object, more: object = {}, ids = 'a') {
 /** A prefix shows both a lost write and a repeated one. */
 const write = (value: Named): undefined => void (value.user = `bob/${String(value.user)}`)
 const allowWith = (check: (value: Named) => unknown) => ({
-  allow: { command: check, query: check, watch: check, commits: yes, oldClient: yes },
+  allow: { command: check, query: check, watch: check, commits: yes },
 })
 
 const CHECKS = {
@@ -88,11 +88,6 @@ describe.each(['tcp', 'ws'] as const)('over %s', (wire) => {
         for (const type of TYPES)
           expect(await client.apply({ ...POST, type } as never), type).toBe('bob/ann')
       },
-      async session() {
-        const old = await RawCaller.to(address, { secret: null })
-        const session = (await old.ask('session')).value as never
-        expect((await old.ask('propose', POST, { session })).value).toBe('bob/ann')
-      },
       async commits() {
         expect((await firstValueFrom(client.commits(1))).command).toMatchObject({ user: 'bob/ann' })
       },
@@ -104,7 +99,7 @@ describe.each(['tcp', 'ws'] as const)('over %s', (wire) => {
     const checked = Object.entries(REQUESTS).filter(([, { needs }]) => needs !== 'nothing')
     expect(Object.keys(cases).sort()).toEqual(checked.map(([type]) => type).sort())
     for (const run of Object.values(cases)) await run()
-    expect(await firstValueFrom(node.query(POSTS as never))).toBe('ann 9')
+    expect(await firstValueFrom(node.query(POSTS as never))).toBe('ann 8')
   })
 })
 

@@ -69,7 +69,7 @@ describe('a shared secret', () => {
       stranger.sendHello({ ...HELLO, incarnation: 'the same' })
       const { head } = await stranger.received('challenge')
       stranger.write(frame('proof', head))
-      expect(await stranger.refused()).toBe('the secret is wrong')
+      expect(await stranger.refused()).toBe('\0the secret is wrong')
       return Buffer.from(head).toString('hex')
     })
     expect(new Set(await Promise.all(challenges)).size).toBe(2)

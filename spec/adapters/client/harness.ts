@@ -8,7 +8,7 @@ import { nodeWebSocketConnector } from '../../../adapters/client/connect/nodeWeb
 import { tcpConnector } from '../../../adapters/client/connect/tcpConnector.ts'
 import type { ConnectionFailure } from '../../../adapters/net/failure.ts'
 import { KnownNames } from '../../../adapters/net/knownNames.ts'
-import { clientClusterName, SERVER_ALIAS } from '../../../adapters/client/protocol/codes.ts'
+import { clientClusterName } from '../../../adapters/client/protocol/codes.ts'
 import { serveClients, type ServeClientsOptions } from '../../../adapters/client/server.ts'
 import { TOKEN } from '../../../adapters/client/protocol/token.ts'
 import { SUBPROTOCOL } from '../../../adapters/client/protocol/webSocketStream.ts'
@@ -20,6 +20,7 @@ import type { Machine, RaftNode, RaftOptions } from '../../../node/main.ts'
 import { RawClient } from '../transport/rawClient.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { raft } from '../../support/standIn.ts'
+import { READS_CODES } from '../../../adapters/client/protocol/refusals.ts'
 
 /** A counter that returns its new value in words. It throws for 1000. */
 export const counter: Machine<number, number, string, string, number> = {
@@ -189,7 +190,7 @@ function leads({ status$ }: Node): boolean {
 }
 
 /** The hello of a client. */
-export const HELLO = { cluster: clientClusterName('shop'), from: 'x', to: SERVER_ALIAS }
+export const HELLO = { cluster: clientClusterName('shop'), from: 'x', to: READS_CODES }
 
 /** A raw connection to a server's port for clients. */
 export function connectRaw({ address }: Pick<TestServer, 'address'>, token?: string): RawClient {

@@ -38,7 +38,7 @@ interface Options {
   readonly cluster?: string
   readonly token?: string
   readonly name?: string
-  /** `null` for a client of an earlier release. Default: a random one. */
+  /** `null` sends none. Default: a random one. */
   readonly secret?: Uint8Array | null
 }
 

@@ -154,13 +154,13 @@ it('a server that closes during a handshake says so, and the client may try agai
   })
 })
 
-it.each([true, false])('an outvoted server is no failed login (with codes: %s)', (readsCodes) => {
+it('an outvoted server is no failed login', () => {
   const reader = new FrameReader(1024)
   try {
     const state = { clients: 0, isOutvoted: true, isClosing: false }
     admitClient({ ...HELLO, incarnation: '1' }, resolveListenerConfig({ cluster: 'shop' }), state)
   } catch (refusal) {
-    reader.push((refusal as ClientRefusal).framesFor(readsCodes)[0]!)
+    reader.push((refusal as ClientRefusal).frame)
   }
   expect(() => readWelcome(reader.next() as Frame)).toThrow(
     expect.objectContaining({ code: 'peer-unreachable' }),

@@ -150,19 +150,6 @@ it('other messages arrive while a large one is being sent in parts', async () =>
   expect(decode(second!.head, second!.body)).toEqual(next)
 })
 
-it('a server of an earlier version gets large messages in one frame', async () => {
-  const { a, b } = await slowReader('a UUID')
-  const chunks: Uint8Array[] = []
-  b.socket.on('data', (chunk: Uint8Array) => chunks.push(chunk))
-  a.send('b', bigAppend(1, 4 * MIB), heartbeat(1))
-  await eventually(() => typesOf(b).length === 2, 'both')
-  const bytes = Buffer.concat(chunks)
-  const kinds: number[] = []
-  for (let at = 0; at < bytes.length; at += 18 + bytes.readUInt32LE(at + 6))
-    kinds.push(bytes[at + 5]!)
-  expect(kinds).toEqual([7, 7])
-})
-
 /** Resolves with the next socket that a server of this process accepts. */
 const nextAccepted = (): Promise<Socket> =>
   new Promise((resolve) => {

@@ -11,6 +11,7 @@ import {
 import { MessageWriter } from '../../../adapters/transport/tcp/messageWriter.ts'
 import type { Message } from '../../../lib/protocol/messages.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
+import { withFeatures } from '../../../adapters/transport/tcp/features.ts'
 
 /** A socket on which a test sends any bytes. */
 export class RawClient {
@@ -40,11 +41,11 @@ export class RawClient {
   }
 
   sendHello(hello: Partial<Hello>): void {
-    this.write(frame('hello', encodeHello({ ...HELLO, ...hello })))
+    this.write(frame('hello', helloWith(hello)))
   }
 
   welcome(hello: Partial<Hello>): void {
-    this.write(frame('welcome', encodeHello({ ...HELLO, ...hello })))
+    this.write(frame('welcome', helloWith(hello)))
   }
 
   send(...messages: readonly Message[]): void {
@@ -86,6 +87,12 @@ export class RawClient {
 
 /** The hello of `b` to `a`. */
 const HELLO: Hello = { cluster: 'spec', from: 'b', to: 'a', incarnation: 'stranger' }
+
+function helloWith(given: Partial<Hello>): Uint8Array {
+  const hello = { ...HELLO, ...given }
+  const isClient = hello.cluster.endsWith('/clients')
+  return encodeHello(isClient ? hello : { ...hello, incarnation: withFeatures(hello.incarnation) })
+}
 
 export const ping = (number = 0): Uint8Array => frame('ping', encodeNumber(number))
 

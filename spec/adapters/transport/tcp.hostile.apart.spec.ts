@@ -10,6 +10,7 @@ import { meet, heartbeat, reach, type TestPeer } from './testPeer.ts'
 import { ping, connectRaw, type RawClient } from './rawClient.ts'
 import type { TcpOptions } from '../../../adapters/transport/tcp.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
+import { withFeatures } from '../../../adapters/transport/tcp/features.ts'
 
 const { addresses, run, closing } = testServers()
 
@@ -67,7 +68,12 @@ describe('before the hello', () => {
     const { a, at } = await alone()
     const sheet = new MessageWriter()
     sheet.add(heartbeat(1, Number.MAX_SAFE_INTEGER))
-    const hello = encodeHello({ cluster: 'spec', from: 'b', to: 'a', incarnation: 'x' })
+    const hello = encodeHello({
+      cluster: 'spec',
+      from: 'b',
+      to: 'a',
+      incarnation: withFeatures('x'),
+    })
     for (const first of [
       Buffer.concat(sheet.finish()),
       ping(),
@@ -92,7 +98,7 @@ describe('before the hello', () => {
     const slow = await come(at)
     const hello = frame(
       'hello',
-      encodeHello({ cluster: 'spec', from: 'b', to: 'a', incarnation: 'x' }),
+      encodeHello({ cluster: 'spec', from: 'b', to: 'a', incarnation: withFeatures('x') }),
     )
     let sent = 0
     const drip = setInterval(() => slow.write(hello.subarray(sent, ++sent)), 20)

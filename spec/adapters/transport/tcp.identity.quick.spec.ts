@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest'
 import { encodeIdentity } from '../../../adapters/transport/tcp/clusterIdentity.ts'
 import { frame } from '../../../adapters/net/frame.ts'
 import { decodeHello } from '../../../adapters/net/hello.ts'
-import { skip } from '../../../lib/protocol/batch.ts'
 import type { Envelope } from '../../../lib/protocol/messages.ts'
 import type { Identity } from '../../../lib/protocol/types.ts'
 import { testServers } from './harness.ts'
@@ -78,7 +77,7 @@ describe('a server that sends no messages', () => {
 
   it("a peer's identity is emitted once, and again when this server learns its own", async () => {
     const { a, call } = await alone()
-    const b = await call('new+identity')
+    const b = await call('new')
     b.write(said(theirs), said(theirs))
     b.send(heartbeat(1))
     await eventually(() => roundsFrom(a, 'b').length === 1, 'the message')
@@ -89,36 +88,14 @@ describe('a server that sends no messages', () => {
   })
 })
 
-describe('a server of an earlier version', () => {
-  it('a server of an earlier version gets no identity, and sends none', async () => {
-    const { a, call } = await alone()
-    const b = await call('a UUID')
-    a.post(toItself('a', ours), { from: 'a', to: 'b', identity: ours, message: heartbeat(1) })
-    await b.received('message')
-    b.send(heartbeat(2))
-    await eventually(() => a.received.length === 1, 'its message')
-    expect(a.received).toEqual([{ from: 'b', to: 'a', message: heartbeat(2) }])
-    expect(kinds(b)).toEqual(['message'])
-  })
-
-  it('a server of an earlier version does not get log entries of a recovered cluster that it cannot read', async () => {
-    const { a, call } = await alone()
-    const b = await call('a UUID')
-    const batches = [skip(1, 1, 7)]
-    const log = { type: 'append', term: 1, prevIndex: 0, prevTerm: 0, commit: 0, batches } as const
-    a.post({ from: 'a', to: 'b', message: log }, { from: 'a', to: 'b', message: heartbeat(1) })
-    await a.noticed('bad-message', /it runs an earlier version.*upgrade it/)
-    await b.received('message')
-    expect(kinds(b)).toEqual(['message'])
-  })
-
-  it('a server of an earlier version can tell incarnations apart, however long they are', async () => {
+describe('the hello', () => {
+  it('lets a server tell incarnations apart, however long they are', async () => {
     const peers = await addresses('a', 'b')
     const incarnation = 'x'.repeat(255)
     await meet(run('a', peers, { incarnation }), run('b', peers, { incarnation }))
   })
 
-  it('a server of an earlier version gets the hello in the layout that it knows', async () => {
+  it('has the layout and the words that 0.9 reads', async () => {
     const { call } = await alone()
     const b = await call('a UUID')
     const hello = decodeHello((await b.received('welcome')).head)
@@ -129,12 +106,12 @@ describe('a server of an earlier version', () => {
 
 it('waiting messages are sent with the identity of their time, and the latest one follows them', async () => {
   const { a, call } = await alone()
-  const before = await call('new+identity')
+  const before = await call('new')
   before.leave()
   await a.noticed('peer-disconnected')
   a.post({ from: 'a', to: 'b', identity: none, message: heartbeat(1) })
   a.post({ from: 'a', to: 'b', identity: ours, message: heartbeat(2) }, toItself('a', theirs))
-  const b = await call('new+identity')
+  const b = await call('new')
   await eventually(() => kinds(b).length === 5, 'everything')
   expect(kinds(b)).toEqual(['identity', 'message', 'identity', 'message', 'identity'])
   const heads = b.frames.flatMap((item) => (item.type === 'identity' ? [[...item.head]] : []))
@@ -143,7 +120,7 @@ it('waiting messages are sent with the identity of their time, and the latest on
 
 it('a message with a malformed identity is not sent, and the next one is', async () => {
   const { a, call } = await alone()
-  const b = await call('new+identity')
+  const b = await call('new')
   const wrong = { id: 'shop', isConfirmed: true }
   a.post({ from: 'a', to: 'b', identity: wrong, message: heartbeat(1) })
   await a.noticed('bad-message', /the identity is not 32 hex digits/)
@@ -160,7 +137,7 @@ it.each([
   [[0, 1, 48], 'the identity is not 32 hex digits'],
 ])('an identity frame of %j ends the connection', async (head, reason) => {
   const { a, call } = await alone()
-  const b = await call('new+identity')
+  const b = await call('new')
   b.write(frame('identity', Uint8Array.from(head)))
   await b.closed()
   await a.noticed('bad-frame', new RegExp(reason))

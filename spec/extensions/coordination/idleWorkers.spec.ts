@@ -1,4 +1,3 @@
-import { serveCoordination } from 'rxraft/coordination'
 import { expect, it } from 'vitest'
 import { createWorld, record } from './world.ts'
 
@@ -41,20 +40,3 @@ it.each([
     expect(workers.filter(({ values }) => values.length > 0)).toHaveLength(Math.min(count, 6))
   },
 )
-
-it('a watch of a client up to 0.7 hears only that all of a few workers may ask', () => {
-  const { queue, servers, pass } = idle(3, 1)
-  const watches = [{}, { knowsFew: true }].map((fields) =>
-    serveCoordination(servers.node('b')).watch([
-      'coordination',
-      { type: 'queue', name: 'q', ...fields },
-    ]),
-  )
-  for (const { grown$ } of watches) record(grown$)
-  void queue.add(1)
-  pass(400)
-  expect(watches.map((watch) => watch.read(1))).toMatchObject([
-    { items: [{ item: null }, { item: true }] },
-    { items: [{ item: null }, { item: { isAmongFew: true } }, { item: { first: '' } }] },
-  ])
-})

@@ -8,7 +8,6 @@ import {
   addRecord,
 } from '../../../kv/store/idempotencyRecords.ts'
 import { createGuard } from '../../../extensions/admin/access/guard.ts'
-import { REAL_TIME } from '../../support/realTime.ts'
 import { store } from '../../../kv/store/machine.ts'
 import type { Store } from '../../../kv/store/state.ts'
 import type { Command, Outcome, Write } from '../../../kv/store/types.ts'
@@ -262,19 +261,5 @@ describe('Idempotency-Key of tokens with a prefix', () => {
     const running = await leading({ service })
     const { json } = await as(running, a, 'shop/eu/17')
     expect(await as(running, b, 'shop/eu/17')).toMatchObject({ ...isReplay, json })
-  })
-
-  it('beside a member that may run version 0.2, the first tenant has the name which that version looks for', async () => {
-    // Without the behaviours of production, these servers name no version, like those of 0.2.
-    const machine = { ...store, version: undefined }
-    const servers = await cluster('abc', '', { service, machine, ...REAL_TIME })
-    const leader = await servers.leader()
-    expect((await as(leader, 'shop/', 'shop/17')).status).toBe(200)
-    expect((await as(leader, 'pay/', 'pay/17')).status).toBe(200)
-    expect(await as(leader, 'pay/', 'pay/17')).toMatchObject(isReplay)
-    const names = leader.node
-      .history(1)
-      .flatMap(({ command }) => (command?.[0] === 'once' ? command[1] : []))
-    expect(names[0]).toBe('k'.repeat(255))
   })
 })

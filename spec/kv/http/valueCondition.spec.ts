@@ -3,7 +3,6 @@ import { concatMap, defer } from 'rxjs'
 import { afterEach, expect, it, onTestFinished } from 'vitest'
 import { hashOfValue, MAX_ROUNDS } from '../../../kv/http/valueCondition.ts'
 import type { StoreNode } from '../../../kv/store/types.ts'
-import { requestWithRetry } from '../../../extensions/admin/httpClient/requestWithRetry.ts'
 import { cluster } from '../cluster.ts'
 import { rxraft, started } from '../rxraft.ts'
 import { leading, listen, stopAll } from '../support.ts'
@@ -126,13 +125,4 @@ it('--if-value says that a server which refuses the condition is too old', async
     await listen(server),
   )
   expect(err).toContain('too old')
-})
-
-it('the refusal of an older server leaves the outcome of an earlier attempt unknown', async () => {
-  const statuses = [504, 400]
-  const server = createServer((_, response) => response.writeHead(statuses.shift()!).end('{}'))
-  onTestFinished(() => void server.close())
-  const url = await listen(server)
-  const request = { method: 'PUT', path: '/kv/k', headers: ifValue('a', 'once') } as const
-  expect((await requestWithRetry(request, { servers: [url, url], retryFor: 0 })).status).toBe(504)
 })

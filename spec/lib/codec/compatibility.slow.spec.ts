@@ -100,7 +100,7 @@ describe.each<Name>(['msgpack', 'message', 'structuredCodec'])('with %s', (name)
   const now = current[name]('value')
   const bytesOf = (text: string) => Buffer.from(text, 'hex')
 
-  /** Has the bytes of the edges first. */
+  /** Has the bytes of the edges first, and those of `HALVES` last. */
   const frozenValues = () =>
     frozen('0.2', `values-${name}`, async ({ load }) => {
       const old = (await load<typeof current>('operators/codec.ts'))[name]('value')
@@ -126,6 +126,7 @@ describe.each<Name>(['msgpack', 'message', 'structuredCodec'])('with %s', (name)
   it('what version 0.2 has written is read as the same value, or refused alike', async () => {
     const { written, damaged } = (await frozenValues()).value
     expect(edges.map((it) => hex(now.encode(it)))).toEqual(written.slice(0, edges.length))
+    if (name !== 'msgpack') expect(now.decode(bytesOf(written.pop()!))).toStrictEqual(HALVES)
     for (const text of written) expect(hex(now.encode(now.decode(bytesOf(text))))).toBe(text)
     for (const [text, outcome] of damaged) expect(outcomeOf(now, bytesOf(text))).toBe(outcome)
   })

@@ -17,7 +17,7 @@ import { ChangeBuffer } from '../../../kv/changes/changeBuffer.ts'
 import { clientService } from '../../../kv/clients/clientService.ts'
 import { withCoordination } from '../../../kv/coordination/clientChecks.ts'
 import { LeaderChecks } from '../../../kv/clients/leaderChecks.ts'
-import { CoordinationGate } from '../../../kv/coordination/gate.ts'
+import { coordinateFromFirstUse } from '../../../kv/coordination/firstUse.ts'
 import { commandCodec } from '../../../kv/store/codec.ts'
 import { store } from '../../../kv/store/machine.ts'
 import { message } from '../../../lib/codec.ts'
@@ -107,11 +107,10 @@ function startApplication(running: Subscription): Server {
 
 function startStore(running: Subscription): Server {
   const node = raft({ ...ALONE, machine: store, codec: commandCodec() })
-  const gate = new CoordinationGate()
   const keys = clientService(node, new ChangeBuffer(node), 1024)
-  running.add(gate.start(node))
+  running.add(coordinateFromFirstUse(node))
   running.add(node.connect())
-  const checks = new LeaderChecks({ node, gate, limits: undefined, credentials: {} })
+  const checks = new LeaderChecks({ node, limits: undefined })
   running.add(checks.run().subscribe())
   const parts = { node, checks, lackOf: () => undefined }
   return [node, withCoordination(keys, parts)] as unknown as Server
@@ -147,21 +146,20 @@ async function connectTo(node: Server[0], options: Server[1], running: Subscript
     serveConnections(node, config, options, () => of({ connection, name: 'fuzz' })).subscribe(),
   )
   let id = 0
-  const send = (kind: Kind | 'session', payload?: Uint8Array) =>
+  const send = (kind: Kind | 'secret' | 'sessionFor', payload: Uint8Array) =>
     new Promise<number | undefined>((resolve, reject) => {
       const writer = new FrameWriter(REQUEST_HEADER_BYTES)
       writer.item(REQUEST[kind], ++id, 9)
       if (kind === 'query') writer.u8(0)
-      if (payload !== undefined) {
-        if (kind !== 'liveQuery') writer.u53(kind === 'propose' ? id : 0)
-        writer.writeBytes(payload)
-      }
+      if (['propose', 'query', 'watch'].includes(kind)) writer.u53(kind === 'propose' ? id : 0)
+      writer.writeBytes(payload)
       waiting.set(id, resolve)
       connection.end$.subscribe({ error: reject })
       socket.push(writer.finish(index, term, id))
-      if (kind === 'watch') resolve(undefined)
+      if (kind === 'watch' || kind === 'secret') resolve(undefined)
     })
-  await send('session')
+  await send('secret', new Uint8Array(16))
+  await send('sessionFor', msgpack().encode(PUT))
   return send
 }
 

@@ -3,7 +3,7 @@ import type { LevelView, Sentence } from '../view.ts'
 import { formatList } from './format.ts'
 import type { Situation } from './members.ts'
 
-/** `undefined` if no server that answers reports a level, as those up to 0.7 do not. */
+/** `undefined` if no server that answers reports a level. */
 export function levelViewOf({ members, source }: Situation): LevelView | undefined {
   const known = members
     .filter(({ isAnswering, history }) => isAnswering && history.facts.isCaughtUp)

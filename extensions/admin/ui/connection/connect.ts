@@ -58,7 +58,7 @@ export function connect(): ClusterConnection {
           refusal$.next(undefined)
         },
         error: (error: unknown) => {
-          // A server of an earlier version has no overview, and the next one may.
+          // This address may not serve the dashboard, and the next one may.
           if (error instanceof Refused && error.status !== 404) refusal$.next(error)
         },
       }),

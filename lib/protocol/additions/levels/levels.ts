@@ -45,6 +45,9 @@ const highestOf = (levels: Readonly<Record<string, number>>): number =>
 /** The highest level of this release. */
 export const LATEST_LEVEL: number = /* @__PURE__ */ highestOf(LEVELS)
 
+/** The highest level of 0.9, the oldest release that runs beside this one. */
+export const OLDEST_PEER_LEVEL = 7
+
 export const isLevel = (level: number): boolean =>
   Number.isInteger(level) && level >= 1 && level <= LATEST_LEVEL
 

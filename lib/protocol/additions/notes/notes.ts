@@ -12,7 +12,7 @@ import { areComponents, isManifest } from '../../comparison/state/manifest.ts'
 
 /**
  * What servers tell each other outside the protocol. A note travels as a `forward` of term 0, which has no leader:
- * every transport carries that, and servers of earlier versions ignore it. `receiveNote.ts` has the rule for each.
+ * every transport carries that. `receiveNote.ts` has the rule for each.
  */
 export type Note =
   | Datagram
@@ -174,21 +174,16 @@ export function readNote({ count, bytes }: Forward): Note | undefined {
   }
 }
 
-/** The wire calls the sender's level `seal`. Release 0.3 also needs `takesUpgrades`. */
+/** The wire calls the sender's level `seal`. */
 function toWire(note: Note): object {
   if (note.type !== 'question' && note.type !== 'report') return note
   const { level: seal, ...rest } = note
-  return note.type === 'report' ? { ...rest, seal, takesUpgrades: true } : { ...rest, seal }
+  return { ...rest, seal }
 }
 
-/** Fills in what earlier releases leave out, so that no rule has to know them. */
-function fromWire(note: Note & { readonly seal?: number }): Note {
-  if (note.type === 'seal') return { ...note, level: note.level ?? 1 }
-  if (note.type === 'question') return { ...note, level: note.seal ?? 1 }
-  if (note.type !== 'report') return note
-  const { seal: level = 1, isServing = note.replay === undefined && note.applied > 0 } = note
-  return { ...note, level, isServing }
-}
+/** A sender that names no level has only the first, for which the transport refuses it. */
+const fromWire = (note: Note & { readonly seal?: number }): Note =>
+  note.type === 'question' || note.type === 'report' ? { ...note, level: note.seal ?? 1 } : note
 
 const areCounts = (values: readonly number[]): boolean =>
   values.every((value) => Number.isSafeInteger(value) && value >= 0)

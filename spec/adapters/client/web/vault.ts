@@ -76,7 +76,6 @@ export class Logins {
         query: check,
         watch: check,
         commits: ({ request }) => this.#checkCommits(request),
-        oldClient: () => this.#wait(10).then(() => true),
       },
       watch: (topic) => this.#topic(userIn(topic as Sent)),
     }

@@ -1,15 +1,11 @@
 import { firstValueFrom } from 'rxjs'
 import type { Notice } from 'rxraft'
-import { connect as connectToNode } from 'rxraft/client'
-import { coordinate } from 'rxraft/coordination'
 import { connect } from 'rxraft/kv'
 import { expect, onTestFinished } from 'vitest'
-import { WebSocket } from 'ws'
 import { freePorts } from '../../../../tools/rig/ports.ts'
 import { clientOf, dialOnce, TestCluster } from '../../../adapters/client/harness.ts'
 import { secret } from '../../../extensions/replica/support.ts'
-import { eventually } from '../../../../tools/rig/eventually.ts'
-import { got, gotError, gotNotice, outcomeOf, type Remedy } from '../remedy.ts'
+import { gotError, gotNotice, outcomeOf, type Remedy } from '../remedy.ts'
 import { Stores } from '../stores.ts'
 
 const fails = async (code: string, call: () => unknown) => gotError(code, await outcomeOf(call))
@@ -105,24 +101,6 @@ export const clients: Remedy[] = [
       client.close()
       await fails('closed', () => client.apply(1))
       expect(await cluster.client().apply(1)).toBe('counted to 1')
-    },
-  },
-  {
-    title: 'the first job of the store is added when the member that was never heard starts',
-    advice: { 'error upgrade-needed': 'start or remove c' },
-    async follow() {
-      const stores = await Stores.open()
-      await stores.start('ab', stores.members('abc'))
-      await stores.write('a')
-      const servers = [...'abc'].map((id) => `ws://${stores.http(id)}/clients`)
-      const client = connectToNode({ servers, cluster: 'rxraft', WebSocket })
-      onTestFinished(() => client.close())
-      const add = (timeout: number) => coordinate(client, { timeout }).queue('mails').add(1)
-      const isRefused = async () =>
-        /has not heard.*/.exec(String(await outcomeOf(() => add(500))))?.[0]
-      got('error upgrade-needed', await eventually(isRefused))
-      await stores.start('c', stores.members('abc'))
-      expect(await add(45_000)).toBeGreaterThan(0)
     },
   },
   {

@@ -1,4 +1,4 @@
-// A server that obeys the lines of its input, and answers each with a number. It also runs with release 0.7.
+// A server that obeys the lines of its input, and answers each with a number.
 import { createInterface } from 'node:readline'
 import { getHeapSpaceStatistics } from 'node:v8'
 import { lastValueFrom } from 'rxjs'

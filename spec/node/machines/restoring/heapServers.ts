@@ -1,11 +1,10 @@
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
 import { compile } from '../../../../tools/rig/bundle.ts'
 import { Child } from '../../../../tools/rig/child.ts'
 import { freePorts } from '../../../../tools/rig/ports.ts'
-import { released, type Release } from '../../../../tools/rig/released.ts'
 import { removeDirectory } from '../../../support/removeDirectory.ts'
 
 const PROGRAM = 'spec/node/machines/restoring/heapProcess.ts'
@@ -26,11 +25,9 @@ export async function heapServers(kind: 'table' | 'map' = 'table') {
     await Promise.all([...running.values()].map((child) => child.end()))
     await removeDirectory(root)
   })
-  return async (id: 'a' | 'b', heap: number, release?: Release) => {
+  return async (id: 'a' | 'b', heap: number) => {
     await running.get(id)?.end()
-    const program = release
-      ? await released(resolve(PROGRAM), release)
-      : compile(PROGRAM, { rxraft: 'sources' })
+    const program = compile(PROGRAM, { rxraft: 'sources' })
     const options = JSON.stringify({ id, directory: join(root, id), peers: { a, b }, kind })
     const line = [process.execPath, '--expose-gc', `--max-old-space-size=${heap}`, program, options]
     // A crash must leave no core dump.
