@@ -6,7 +6,12 @@ import type { Envelope } from '../../lib/protocol/messages.ts'
 import type { NodeId, MembershipChange } from '../../lib/protocol/types.ts'
 import { Prng } from '../../extensions/testing/prng.ts'
 import { VirtualClock } from './time/virtualClock.ts'
-import { startsWithOthers, earlierSave, type EarlierCluster } from './disk/earlierCluster.ts'
+import {
+  startsWithOthers,
+  earlierSave,
+  upgradedSave,
+  type EarlierCluster,
+} from './disk/earlierCluster.ts'
 import { SimulatedDisk, type DiskObserver, type SyncTime } from './disk/simulatedDisk.ts'
 import {
   addressOf,
@@ -46,6 +51,8 @@ export interface SimulatedClusterOptions {
   readonly witnesses?: ReadonlySet<NodeId>
   /** What the last initial member's disk has from an earlier cluster. Default: nothing. */
   readonly earlier?: EarlierCluster
+  /** The cluster begins without a level, so that seals can raise it. */
+  readonly isUpgraded?: boolean
   /** Returns a durable machine for a server that starts. Default: servers have a reducer. */
   readonly durable?: ((cluster: SimulatedCluster, id: NodeId) => DurableStore) | undefined
   /** Changes the options of each node before it starts. */
@@ -82,15 +89,15 @@ export class SimulatedCluster {
   startInitialMembers(): void {
     const { initialMembers, earlier = 'none', seed } = this.options
     const last = this.server(initialMembers.at(-1)!)!
-    if (earlier !== 'none') {
-      const witnesses = initialMembers.filter((id) => this.witnesses.has(id))
-      const members = initialConfiguration(
-        initialMembers,
-        this.addressesOf(initialMembers),
-        witnesses,
-      )
-      last.disk.preload(earlierSave(last.id, members, earlier))
-    }
+    const witnesses = initialMembers.filter((id) => this.witnesses.has(id))
+    const members = initialConfiguration(
+      initialMembers,
+      this.addressesOf(initialMembers),
+      witnesses,
+    )
+    if (earlier !== 'none') last.disk.preload(earlierSave(last.id, members, earlier))
+    if (this.options.isUpgraded)
+      for (const id of initialMembers) this.server(id)!.disk.preload(upgradedSave(id, members))
     const isLate = earlier !== 'none' && !startsWithOthers(seed)
     for (const id of initialMembers) if (id !== last.id || !isLate) this.server(id)!.start()
     if (isLate) this.#startLate((this.#lateServer = last))

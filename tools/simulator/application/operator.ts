@@ -203,7 +203,7 @@ export class Operator {
     this.states.outcomes.forget(id)
   }
 
-  /** Only reducers without `shortcuts` begin below the highest level. */
+  /** Only upgraded clusters begin below the highest level. */
   #raiseLevel({ node }: Running): void {
     const { chance, model } = this.stage
     if (model.seal < LATEST_LEVEL)

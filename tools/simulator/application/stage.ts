@@ -115,6 +115,7 @@ export class Stage {
       {
         seed,
         initialMembers: members,
+        isUpgraded: base === 0 && mayBeUpgraded(world) && new Prng(seed, 'upgraded').is(0.75),
         spares: [LEARNER, SPARE],
         witnesses: new Set(hasWitness ? [members.at(-1)!, ...(isSpareWitness ? [SPARE] : [])] : []),
         configure: (given) => ({
@@ -300,3 +301,7 @@ const runningOf = (server: SimulatedServer): Running => ({
   server,
   node: server.node as unknown as BooksNode,
 })
+
+/** A release without levels had no databases with stamps, no versions in entry 1 and no clock. */
+const mayBeUpgraded = ({ rules, release }: World): boolean =>
+  !rules.isDurable && release === 0 && rules.clockSince > 0

@@ -49,3 +49,16 @@ export function earlierSave(
     identity: { server, id, isConfirmed, initialMembers },
   }
 }
+
+/** What each member has after an upgrade from a release without levels: a log whose entry 1 has none. */
+export function upgradedSave(server: NodeId, initialMembers: Members): Save {
+  const id = 'ab'.repeat(16)
+  return {
+    type: 'save',
+    sequence: 0,
+    term: 1,
+    vote: undefined,
+    batches: [namingEntry({ index: 1, term: 1 }, { identity: id, members: initialMembers })],
+    identity: { server, id, isConfirmed: true, initialMembers },
+  }
+}

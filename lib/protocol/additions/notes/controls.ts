@@ -40,7 +40,7 @@ export function appendControl(turn: Turn, control: Control): Turn {
       return append(turn, encodeMark(control.mark))
     case 'seal': {
       const { level } = control
-      const next = maySeal(turn, level) ? append(turn, encodeSeal(level)) : turn
+      const next = maySeal(turn.state, level) ? append(turn, encodeSeal(level)) : turn
       return next === turn ? turn : update(next, sealedAt(turn.state, level))
     }
     case 'upgrade': {
