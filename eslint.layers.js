@@ -15,6 +15,7 @@ const ADAPTER_VALUES = [
   './lib/protocol/clock/chance.ts',
   './lib/protocol/comparison/hashValue.ts',
   './lib/protocol/additions/levels/levels.ts',
+  './lib/protocol/additions/notes/notes.ts',
   './lib/support/entryLevel.ts',
   './lib/support/strictText.ts',
   ...[

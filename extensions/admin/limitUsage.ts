@@ -8,7 +8,6 @@ export interface Usage {
   readonly isFull: boolean
 }
 
-/** Servers up to 0.7 report neither of these fields. */
 export interface MemoryUsage extends Usage {
   /** Which limit is nearest. `flag` is `--max-memory`. */
   readonly kind?: 'heap' | 'container' | 'flag'

@@ -8,7 +8,7 @@ import { problem, type HttpReply } from '../../extensions/admin/http/replies.ts'
 // The store's rules know no condition on a value, and servers of all releases must apply a log alike. So this server
 // reads the key, and writes if its version is still the same. A version has one value, which makes that atomic.
 
-/** The SHA-256 of the value that `If-Match` asks for. Earlier releases refuse both forms, while they would ignore a new header. */
+/** The SHA-256 of the value that `If-Match` asks for. */
 export function expectedHashOf({ headers }: IncomingMessage): string | undefined {
   const { 'if-match': match = '', 'if-none-match': noneMatch } = headers
   if (noneMatch !== undefined) return undefined

@@ -9,6 +9,6 @@ export interface Store extends Keyspace {
   /** Index of the last applied command. */
   readonly index: Index
   readonly answers: IdempotencyRecords
-  /** `undefined` before its first command, so that servers of version 0.1.0 can read the snapshots. */
+  /** `undefined` before its first command. */
   readonly coordination: CoordinationState | undefined
 }

@@ -1,4 +1,5 @@
 import { EMPTY, filter, mergeMap, of, pipe, type OperatorFunction } from 'rxjs'
+import { canAllScan } from '../../lib/protocol/comparison/audit.ts'
 import { otherFullMembers } from '../../lib/protocol/comparison/lostState.ts'
 import { auditTicket } from '../../lib/protocol/entries/barriers.ts'
 import type { Event } from '../../lib/protocol/events.ts'
@@ -48,4 +49,4 @@ const takesPart = (state: State): boolean =>
 
 /** A follower asks only if the leader has not: that one may be new. A clock may also have been far ahead. */
 const isDue = (state: State, age: Millis): boolean =>
-  Math.abs(age) >= DAY_MS + (state.role.type === 'leader' ? 0 : HOUR_MS)
+  Math.abs(age) >= DAY_MS + (state.role.type === 'leader' ? 0 : HOUR_MS) && canAllScan(state)

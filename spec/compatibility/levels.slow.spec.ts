@@ -3,12 +3,14 @@ import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { lastValueFrom } from 'rxjs'
 import { describe, expect, it } from 'vitest'
-import { LATEST_LEVEL } from '../../lib/protocol/additions/levels/levels.ts'
-import { insert } from '../adapters/machine/servers.ts'
+import { OLDEST_PEER_LEVEL, LATEST_LEVEL } from '../../lib/protocol/additions/levels/levels.ts'
+import { Server, insert } from '../adapters/machine/servers.ts'
 import { DiskServer, frozenServer } from '../e2e/frozenServer.ts'
 import { newDirectory } from '../extensions/replica/support.ts'
 import { levelOf } from '../support/levelOf.ts'
-import { SMALL } from '../support/oldClusters.ts'
+import { inVirtualTime, SMALL } from '../support/oldClusters.ts'
+import { libraryOf } from '../../tools/rig/released.ts'
+import { Servers } from '../docs/remedies/servers.ts'
 
 /** Release 0.3 runs it, and each server stores the size of its own file. */
 const DISGUISED = "insert into t (v) select count(*) from 'pragma_page_count'"
@@ -56,5 +58,72 @@ describe('a database of 0.3', () => {
     )
     await server.start()
     expect([await server.select(), levelOf(server.node)]).toEqual([[{ v: 1 }], 1])
+  })
+})
+
+describe('beside 0.9', () => {
+  /** `a` campaigns first. */
+  async function servers(members: string) {
+    const [s, old] = [new Servers(members), inVirtualTime(await libraryOf())]
+    function start(ids: string, isOld = false): void {
+      for (const id of ids)
+        if (isOld) s.cluster.releases.set(id, old)
+        else s.cluster.releases.delete(id)
+      s.start(ids)
+    }
+    const failures = new Map<string, unknown>()
+    s.cluster.failures$.subscribe(({ id, error }) => failures.set(id, error))
+    const failureOf = (id: string) => s.until(() => failures.get(id))
+    return { s, start, failureOf }
+  }
+
+  it.each(['log', 'snapshot'])(
+    "a rollback stops at a new reducer's %s, and harms nothing",
+    async (kind) => {
+      const { s, start, failureOf } = await servers('a')
+      start('a')
+      await s.apply('a')
+      if (kind === 'snapshot') await s.done(s.node('a').snapshot())
+      start('a', true)
+      expect(String(await failureOf('a'))).toContain('upgrade rxraft')
+      start('a')
+      expect([await s.apply('a', 2), levelOf(s.node('a'))]).toEqual([3, LATEST_LEVEL])
+    },
+  )
+
+  it.each(['log', 'database'])('a rollback stops at a new %s of SQLite', async (kind) => {
+    const server = new Server('a', 'libsql')
+    await server.start()
+    await server.node.apply(insert(1))
+    await server.stop()
+    if (kind === 'log') server.removeDatabase()
+    await server.start({ library: await libraryOf() })
+    expect(String(await server.failure)).toContain('upgrade rxraft')
+    await server.start()
+    expect(await server.select()).toEqual([{ v: 1 }])
+  })
+
+  it('a member that takes part in the first election keeps the cluster at its level, and a seal waits for it', async () => {
+    const { s, start } = await servers('abc')
+    start('ab')
+    start('c', true)
+    await s.apply('a')
+    s.node('a').seal(LATEST_LEVEL).subscribe()
+    await s.pass(10_000)
+    await s.have(1)
+    expect(levelOf(s.node('b'))).toBe(OLDEST_PEER_LEVEL)
+    start('c')
+    await s.until(() => levelOf(s.node('b')) === LATEST_LEVEL)
+  })
+
+  it('a member that starts after the first election stops, and follows once it is upgraded', async () => {
+    const { s, start, failureOf } = await servers('abc')
+    start('ab')
+    await s.apply('a')
+    start('c', true)
+    expect(await failureOf('c')).toMatchObject({ code: 'unknown-version', index: 1 })
+    start('c')
+    await s.have(1)
+    expect(levelOf(s.node('c'))).toBe(LATEST_LEVEL)
   })
 })

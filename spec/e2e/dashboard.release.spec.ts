@@ -38,6 +38,8 @@ describe.skipIf(lacksBrowser)('the dashboard', () => {
     const servers = await createServers()
     const a = servers.start('a', { args })
     servers.start('c', { args, program: await released('kv/cli.ts') })
+    // Two new servers would begin at a level that 0.9 lacks.
+    await servers.leader()
     const b = servers.start('b', { args })
     await servers.leader()
     const clients = [a, b].map(({ http }) => connect({ servers: [`${http}/clients`] }))

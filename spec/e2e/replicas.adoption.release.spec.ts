@@ -22,7 +22,7 @@ import { runOld } from '../support/oldClusters.ts'
 it('a cluster of 0.2 becomes replicas one server at a time, with its ids and data, and then heals', async () => {
   const [members, cluster] = [['a', 'b', 'c'], 'shop']
   const { directory } = await frozen('0.2', 'counter', (old) =>
-    runOld(old, 'abc', { machine, cluster }, (a) => a.apply(0)),
+    runOld(old, 'abc', { machine, cluster, priorities: { a: 1 } }, (a) => a.apply(0)),
   )
   const all = (await places(3)).map((it, i) => ({ ...it, directory: join(directory, members[i]!) }))
   const peers = Object.fromEntries(members.map((id, i) => [id, all[i]!.listen]))

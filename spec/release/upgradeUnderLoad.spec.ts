@@ -130,8 +130,8 @@ it.each([
         expect(await replica.ask('verify')).toMatchObject({ isEqual: true })
     }
     await expectEqualUnderLoad()
-    async function deploy(release: 'old' | 'new', places = [0, 1, 2]): Promise<void> {
-      for (const i of places) {
+    async function deploy(release: 'old' | 'new'): Promise<void> {
+      for (const i of replicas.keys()) {
         expect(await replicas[i]!.end('leave')).toBe(0)
         replicas[i] = running.start(i, release)
         await expectEqualUnderLoad()
@@ -139,7 +139,7 @@ it.each([
     }
     await deploy('new')
     await deploy('old')
-    await deploy('new', [0])
+    await deploy('new')
     expect(await replicas[0]!.ask('level')).toBe(first === '0.7' ? 6 : 7)
     await replicas[0]!.ask('seal')
     await expectEqualUnderLoad()

@@ -60,5 +60,7 @@ export async function frozenCluster<T = void>(
 }
 
 /** With a `scheduler`, release 0.9 needs an option to do what it does in production. */
-export const inVirtualTime = (old: Library): typeof raft =>
-  ((options: object) => old.raft({ ...options, behavesLike: '0.9' } as never)) as typeof raft
+export const inVirtualTime =
+  (old: Library): typeof raft =>
+  (options: object) =>
+    old.raft({ ...options, behavesLike: '0.9' } as never)

@@ -14,7 +14,7 @@ const machine = { initial: '', apply: (_: string, text: string) => [text, 0] as 
 const textOf = (bytes: number): string =>
   Array.from({ length: bytes / 8 }, (_, i) => String(i).padStart(8)).join('')
 
-interface Server extends Partial<RaftOptions<string, string, number>> {}
+type Server = Partial<RaftOptions<string, string, number>>
 
 export interface Transfer {
   readonly chunks?: number

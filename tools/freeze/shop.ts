@@ -125,7 +125,7 @@ async function start(library: Library, shop: Shop, directory: string) {
 }
 
 async function startJobs(library: Library, shop: Shop, node: Node): Promise<void> {
-  const coordinator = library.coordinate(node as never, { sessionTimeout: 3_600_000 })
+  const coordinator = library.coordinate(node, { sessionTimeout: 3_600_000 })
   const reports = coordinator.queue<string>('reports')
   await reports.add('first', { priority: 3, key: 'ada' })
   await reports.add('later', { delay: LONGEST_MS })
@@ -169,7 +169,7 @@ async function fill(library: Library, shop: Shop, directory: string) {
 }
 
 async function jobsIn(library: Library, shop: Shop, node: Node) {
-  const coordinator = library.coordinate(node as never)
+  const coordinator = library.coordinate(node)
   const reports = coordinator.queue('reports')
   const list = async (name: string, state: 'waiting' | 'delayed') =>
     (await coordinator.queue(name).jobs(state)).map(({ id, value }) => ({ id, value }))

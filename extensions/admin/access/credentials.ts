@@ -24,7 +24,7 @@ export interface Credentials {
 /** Credentials, or a function that returns the current ones. */
 export type CredentialSource = Credentials | (() => Credentials)
 
-/** A header of its own, because earlier versions take only one pass in `Authorization`. */
+/** A header of its own, because `Authorization` takes only one pass. */
 export const SECOND_PASS = 'rxraft-second-pass'
 
 /** Headers with the token and the second pass, as far as there are any. */

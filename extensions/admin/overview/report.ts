@@ -179,7 +179,6 @@ export type ServerEvent = { readonly at: Time } & (
   | {
       readonly type: 'notice'
       readonly code: string
-      /** Missing from servers before version 0.3. */
       readonly level?: NoticeLevel
       readonly message: string
       readonly about: NodeId | undefined

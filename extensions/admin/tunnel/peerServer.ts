@@ -11,7 +11,7 @@ export function peerServer(services: Pick<Router, 'node' | 'routes'>): Server {
   const used = new WeakSet<object>()
   // The application may run with `--insecure-http-parser`.
   return createServer({ insecureHTTPParser: false }, (request, response) => {
-    // A relay of an earlier version sends a body without its length, and that can look like a request.
+    // A body without its length could look like a request.
     if (used.has(request.socket)) return
     used.add(request.socket)
     response.setHeader('connection', 'close')
@@ -21,7 +21,7 @@ export function peerServer(services: Pick<Router, 'node' | 'routes'>): Server {
   })
 }
 
-/** Without a role, the member asks for itself, or is of an earlier version and has checked its client. */
+/** Without a role, the member asks for itself. */
 const byCallerRole: AccessGuard = ({ method = 'GET', headers }, target) => {
   const named = headers[CALLER_ROLE] ?? 'admin'
   const right = { role: ROLES.find((role) => role === named) ?? 'read' }

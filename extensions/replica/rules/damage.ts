@@ -39,7 +39,7 @@ export const REFUSALS: Readonly<Record<Refusal, string>> = {
 
 /**
  * The probe of a damaged replica: that of a stranger that wants to leave the cluster. No replica counts on it, and a
- * leader releases it only while no change is under way. So leaders of 0.4 reveal a joint configuration too.
+ * leader releases it only while no change is under way.
  */
 export const inquiryOf = (identity: string, incarnation: string): Profile => ({
   ...firstSaved(`damaged-${incarnation}`, false),

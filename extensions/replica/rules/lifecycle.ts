@@ -80,7 +80,7 @@ export function mayStop(state: ReplicaState): boolean {
   ]
   if (leads.some((lead) => lead?.released.includes(settings.incarnation))) return true
   if (leaving.needsSuccessor) return false
-  // A leader of an earlier version answers no probes, and moves no votes.
+  // A leader that is no replica answers no probes, and moves no votes.
   if (view.leader !== undefined)
     return view.progress === undefined && !state.peers.has(view.leader) && hasProbedAll(state)
   // On one host, the next leader takes the vote away even without a standby.

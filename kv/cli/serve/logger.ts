@@ -31,6 +31,6 @@ export function createLogger(
   }
 }
 
-/** Begins with the time and ends in `ID: MESSAGE`, as the lines of version 0.1 do. */
+/** Begins with the time and ends in `ID: MESSAGE`. */
 const formatText = ({ time, level, server, term, event, message }: LogRecord): string =>
   printable(`${time} ${level.padEnd(5)} term=${term} event=${event} ${server}: ${message}`)

@@ -56,6 +56,12 @@ function recordCopy(turn: Turn): Turn {
   return setAudit(saved, { request: undefined, runs: [], replacingSince: undefined })
 }
 
+/** A machine without `scan` applies no command while it hashes. */
+export const canAllScan = (state: State): boolean =>
+  otherFullMembers(state)
+    .map((id) => peerOf(state, id))
+    .every(({ level, report }) => level === 0 || report?.machine?.canScan === true)
+
 function requestBarrier(before: Turn): Turn {
   const { state, at } = before
   const { config, appliedIndex: applied, comparison } = state
@@ -74,6 +80,7 @@ function requestBarrier(before: Turn): Turn {
   const hasAnswered = (id: NodeId) => peerOf(state, id).askedAt >= comparison.polls.audit.since
   const areKnown = waited(turn, 'audit') >= ASK_MS || otherFullMembers(state).every(hasAnswered)
   if (!areKnown || !isDue(turn, 'barrier', ASK_MS)) return turn
+  if (!canAllScan(state)) return goOn(turn, 'the machine of a member lacks `scan`')
   return requestControl(setPoll(turn, 'barrier', { askedAt: at }), { type: 'barrier', ticket })
 }
 

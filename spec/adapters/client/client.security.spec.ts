@@ -110,7 +110,7 @@ describe('certificates', () => {
     const stranger = await connectRawTls(site!.address, { cert, key })
     stranger.sendHello({ ...HELLO, from: 'bob' })
     expect(await stranger.refused()).toBe(
-      'it says that it is "bob", but it has proved to be "alice"',
+      '\0it says that it is "bob", but it has proved to be "alice"',
     )
   })
 })

@@ -49,6 +49,15 @@ it('rxraft status shows the seal that a cluster of 0.6 lacks, and rxraft seal br
 
   const oldUrl = await oldUrlOf(a!)
   await says(oldUrl, 'status', 'rxraft seal --to 6')
+  expect(await cli(follower, 'seal')).toEqual({
+    code: 1,
+    text: containing('a runs a release whose highest level is 7. Start a with the new release'),
+  })
+  const blocked = await post(follower, {})
+  expect([blocked.status, await blocked.json()]).toMatchObject([
+    409,
+    { error: 'seal-blocked', lacking: ['a'] },
+  ])
 
   await urlOf(await start('a', NEW))
   await says(follower, 'status', 'Once you will not roll back, run: rxraft seal --to 6')

@@ -1,9 +1,6 @@
-import { firstValueFrom, map } from 'rxjs'
+import { firstValueFrom } from 'rxjs'
 import { seeded } from 'rxraft/testing'
 import { describe, expect, it, vi } from 'vitest'
-import { pack } from '../../../lib/protocol/batch.ts'
-import { isNote, readNote } from '../../../lib/protocol/additions/notes/notes.ts'
-import type { Envelope } from '../../../lib/protocol/messages.ts'
 import { delayed } from '../../../tools/simulator/durable/databaseFaults.ts'
 import { Servers as Databases } from '../machines/durable/support.ts'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
@@ -63,29 +60,6 @@ describe('upgrade on a follower', () => {
   it('names the leader at a witness', () => {
     const servers = new Servers(next, { witnesses: ['c'] })
     expect(servers.finish(servers.nodes.c!.upgrade())).toMatchObject({ leader: 'a' })
-  })
-
-  it('names a leader of a release that ignores the request', async () => {
-    const asEarlier = (envelope: Envelope): Envelope => {
-      const { message } = envelope
-      if (!isNote(message)) return envelope
-      const note = readNote(message)!
-      const known =
-        note.type === 'upgrade' ? {} : { ...note, takesUpgrades: undefined, seal: undefined }
-      const bytes = pack([Buffer.from(JSON.stringify(known)), new Uint8Array()])
-      return { ...envelope, message: { ...message, bytes } }
-    }
-    const servers = new VirtualCluster<number, number | string, number, null, number>({
-      link: () => map(asEarlier),
-    })
-    const random = seeded(1)
-    for (const machine of [repaired, next]) {
-      for (const id of 'ab')
-        servers.restart(id, { members: [...'ab'], machine, priorities: { a: 9 }, random })
-      servers.pass(2_000)
-    }
-    const call = servers.settle(firstValueFrom(servers.node('b').upgrade()))
-    await expect(call).rejects.toMatchObject({ code: 'not-leader', leader: 'a' })
   })
 
   it('runs a failing migration once, outlasts its timeout, and gives its error', async () => {

@@ -157,7 +157,7 @@ function electing({ lastLeader, members, now, leaderlessSince = now }: Situation
 
 function leading({ leader, members, now }: Situation): Sentence {
   const { id, term, since } = leader!
-  // A server of an earlier version does not say since when.
+  // Only a leader that reports says since when.
   return members.some((it) => it.id === id && it.history.facts.startedAt !== undefined)
     ? [{ strong: `${id} has led` }, ` for ${formatDuration(now - since)}, in term ${term}.`]
     : [{ strong: `${id} leads` }, ` in term ${term}.`]

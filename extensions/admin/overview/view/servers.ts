@@ -135,7 +135,7 @@ function factsOf({ history, isAnswering, ...member }: MemberState, { now }: Situ
     ['Applied', appliedIndex === undefined ? undefined : formatCount(appliedIndex)],
     ['Last answer', history.at === 0 ? undefined : `${formatDuration(now - history.at)} ago`],
     ['Last snapshot', snapshotAt ? `${formatDuration(now - snapshotAt)} ago` : undefined],
-    ['Running', member.isReporting ? `${version ?? '0.1.0'}${runs}` : undefined],
+    ['Running', member.isReporting && version !== undefined ? `${version}${runs}` : undefined],
     ['Peers', member.peer],
     ['Clients', member.http?.replace(/^https?:\/\//, '')],
     ...clientFactsOf({ history, ...member }),
