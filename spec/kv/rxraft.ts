@@ -17,7 +17,7 @@ export interface Around {
 export const rxraft = (...args: string[]): Promise<Outcome> => rxraftIn({}, args)
 
 /** As `rxraft`, with an input, or in a terminal. */
-async function rxraftIn(around: Around, args: readonly string[]): Promise<Outcome> {
+export async function rxraftIn(around: Around, args: readonly string[]): Promise<Outcome> {
   const { input = '', isTerminal = false } = around
   let out = ''
   let err = ''

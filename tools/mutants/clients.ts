@@ -16,8 +16,8 @@ export const clients: readonly Mutant[] = [
     known: [],
     defect: 'A client may use the session of another.',
     file: serve('clientSessions'),
-    find: 'if (owner === this.#owner) return undefined',
-    replace: 'if (owner !== undefined) return undefined',
+    find: 'this.#isOwn(session) ? undefined',
+    replace: 'this.#ownerOf(session) !== undefined ? undefined',
     setting: SESSIONS,
   },
   {
@@ -88,8 +88,9 @@ export const clients: readonly Mutant[] = [
     known: [],
     defect: 'A refused command opens a session.',
     file: serve('permissions'),
-    find: "return type === 'session' ?",
-    replace: "return type.startsWith('session') ?",
+    find: 'const decision = this.#ask(request, draft)',
+    replace:
+      "const decision = request.type === 'sessionFor' ? undefined : this.#ask(request, draft)",
     setting: TABLE,
   },
   {

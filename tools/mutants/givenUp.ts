@@ -48,7 +48,7 @@ export const givenUp: readonly Mutant[] = [
     known: [],
     defect: 'A retry after a later command gets no result.',
     file: connect('session'),
-    find: 'knowsFloors ? FLOOR + lowest : sequence',
+    find: 'FLOOR + lowest',
     replace: 'sequence',
     setting: web('givenUp'),
   },

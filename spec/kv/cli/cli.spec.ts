@@ -4,9 +4,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
 import { cluster } from '../cluster.ts'
-import { rxraft, started } from '../rxraft.ts'
+import { rxraftIn, rxraft, started } from '../rxraft.ts'
 import { alone, aNumber, containing, listen, start, stopAll } from '../support.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
+import { Stores } from '../../docs/remedies/stores.ts'
 
 afterEach(stopAll)
 
@@ -372,8 +373,8 @@ describe('status and leader', () => {
   })
 
   it('status begins with the headline on a terminal', async () => {
-    const { cli } = await started()
-    const { out } = await cli(['status'], { isTerminal: true })
+    const stores = await Stores.of('a')
+    const { out } = await rxraftIn({ isTerminal: true }, ['status', '--servers', stores.url('a')])
     expect(out).toMatch(/^Healthy\. This is the only server\.\na .*\n\nhttp:/)
   })
 
