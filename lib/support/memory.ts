@@ -83,6 +83,9 @@ const rounded = (semiSpace: number): number => Math.max(MIB, 2 ** Math.ceil(Math
 const semiSpaceOf = (ofThread: ThreadLimits): number =>
   rounded((Number(ofThread.maxYoungGenerationSizeMb) * MIB) / 3)
 
+/** Up to this old space, V8 gives young objects the least. */
+const LOW_MEMORY = 256 * MIB
+
 /** V8 tells only the sum of its old and young spaces, so this repeats how it divides them. */
 export function oldSpace({
   whole,
@@ -101,7 +104,8 @@ export function oldSpace({
     : young < whole
   const { old, semiSpace, hasTotal } = fits ? all : spacesIn(flags, memory)
   if (old < whole) return Math.floor(old)
-  const usual = Math.min(rounded(whole / (share + 3)), largest)
+  const usual =
+    whole <= LOW_MEMORY + 3 * MIB ? MIB : Math.min(rounded(whole / (share + 3)), largest)
   return whole - 3 * (semiSpace || (!hasTotal && semiSpaceOf(ofThread)) || usual)
 }
 

@@ -28,6 +28,7 @@ it.each([
   ['--max-old-space-size=128', '--max-old-space-size=96', 128],
   ['--max-heap-size=256 --max-old-space-size=100', '', 100],
   ['--max-heap-size=256 --max-semi-space-size=20', '', 160],
+  ['--max-heap-size=256', '', 253],
   ['--max-heap-size=2200', '', parseInt(process.versions.node) < 23 ? 2152 : 2008],
 ])('with "%s" and NODE_OPTIONS "%s", every thread has %i MiB', async (flags, variable, limit) => {
   expect(await limitsWith(flags, variable)).toEqual(Array(5).fill(limit))
