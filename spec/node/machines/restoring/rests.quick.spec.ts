@@ -1,7 +1,8 @@
 import { map, NEVER, startWith, Subject } from 'rxjs'
 import { expect, it } from 'vitest'
 import { VirtualClock } from '../../../../tools/simulator/time/virtualClock.ts'
-import type { Batch } from '../../../../lib/protocol/batch.ts'
+import { LENGTH_BYTES, type Batch } from '../../../../lib/protocol/batch.ts'
+import { writeU32 } from '../../../../lib/protocol/support/integers.ts'
 import type { Event } from '../../../../lib/protocol/events.ts'
 import type { Step } from '../../../../lib/protocol/turn.ts'
 import {
@@ -83,3 +84,43 @@ it.each([
   clock.runUntil(100)
   expect(lengths).toEqual(slices)
 })
+
+it('the machine gets only the commands that are admitted, in order, and the others later', () => {
+  const clock = new VirtualClock()
+  const bytes = Uint8Array.from([1, 2, 3, 4, 5].flatMap((it) => [...lengthOf(1), it]))
+  const committed: readonly Batch[] = [
+    { index: 1, term: 1, kind: 'command', count: 5, bytes },
+    { index: 6, term: 1, kind: 'skip', count: 9, bytes: new Uint8Array() },
+  ]
+  const answers = [2, 0, 0, 1, 2]
+  const applied: unknown[] = []
+  const applyBatch = (batch: Batch) => {
+    applied.push([clock.now(), batch.index, batch.count, batch.bytes.at(-1)])
+    return { batch, results: [] }
+  }
+  const reported: unknown[] = []
+  NEVER.pipe(
+    startWith({ committed } as Step),
+    applyWithRests(
+      applyBatch,
+      () => 0,
+      clock,
+      undefined,
+      () => answers.shift()!,
+    ),
+  ).subscribe((event) => reported.push(event.type === 'applied' && event.index))
+  clock.runUntil(100)
+  expect(applied).toEqual([
+    [0, 1, 2, 2],
+    [10, 3, 1, 3],
+    [10, 4, 2, 5],
+    [10, 6, 9, undefined],
+  ])
+  expect(reported).toEqual([2, 14])
+})
+
+function lengthOf(length: number): Uint8Array {
+  const bytes = new Uint8Array(LENGTH_BYTES)
+  writeU32(bytes, 0, length)
+  return bytes
+}
