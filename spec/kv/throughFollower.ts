@@ -39,10 +39,8 @@ export async function expectLimitsThroughFollower(stores: Stores): Promise<void>
   await stores.start('b', `${members} ${FOLLOWER} --clients ${stores.peer('e')}`)
   await stores.write('a')
   const web = `ws://${stores.http('b')}/clients`
-  const hasty = clientsOf(web, { timeout: 500 }).shop.queue('q')
-  await eventually(async () =>
-    (await hasty.add(1).then(String, String)).includes('start or remove c'),
-  )
+  // A majority is enough for the first job.
+  await clientsOf(web).shop.queue('q').add(1)
 
   await stores.start('c', `${members} ${FOLLOWER}`)
   const paths = [clientsOf(web), clientsOf(stores.peer('e'))]
