@@ -36,7 +36,12 @@ const ADAPTER_VALUES = [
   './lib/support/writeWhole.ts',
   './lib/results/*',
   './lib/contracts/*',
-  ...['./lib/options/names.ts', './lib/options/clientNames.ts', './lib/options/optionCheck.ts'],
+  ...[
+    './lib/options/names.ts',
+    './lib/options/clientNames.ts',
+    './lib/options/nestedNames.ts',
+    './lib/options/optionCheck.ts',
+  ],
   ...['./node/define/handlers.ts', './lib/support/commandRules.ts'],
 ]
 

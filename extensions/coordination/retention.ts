@@ -9,7 +9,7 @@ export const DEFAULT_KEEP = 10_000
 /** The default of a schedule's `run`. */
 export const FIRINGS_KEEP = 100
 
-export const BOUNDS = ['keepBytes', 'keepFor', 'keepFailed', 'keepFailedFor'] as const
+const BOUNDS = ['keepBytes', 'keepFor', 'keepFailed', 'keepFailedFor'] as const
 
 const WEEK = 7 * 86_400_000
 

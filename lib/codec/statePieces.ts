@@ -12,7 +12,7 @@ import { SharedTexts } from './restore/sharedTexts.ts'
 import { TABLE_FORM, type Detach } from './tables.ts'
 
 /** A piece ends after about this many bytes of rows. */
-export const PIECE_BYTES = 32 * 1024
+const PIECE_BYTES = 32 * 1024
 
 const ROWS_HEAD = /* @__PURE__ */ tag(EXT.table, TABLE_FORM.rows)
 

@@ -95,7 +95,7 @@ export const noClients = (): ClientCounts => ({
   },
 })
 
-export const datagrams = emitEach<Step, Datagram>(({ events, state }, output) => {
+const datagrams = emitEach<Step, Datagram>(({ events, state }, output) => {
   for (const event of events) {
     if (event.type !== 'received') continue
     const { from, to, message, identity } = event.envelope

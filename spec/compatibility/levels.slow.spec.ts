@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { lastValueFrom } from 'rxjs'
 import { describe, expect, it } from 'vitest'
+import { messageOf } from 'rxraft'
 import { OLDEST_PEER_LEVEL, LATEST_LEVEL } from '../../lib/protocol/additions/levels/levels.ts'
 import { Server, insert } from '../adapters/machine/servers.ts'
 import { DiskServer, frozenServer } from '../e2e/frozenServer.ts'
@@ -85,7 +86,7 @@ describe('beside 0.9', () => {
       await s.apply('a')
       if (kind === 'snapshot') await s.done(s.node('a').snapshot())
       start('a', true)
-      expect(String(await failureOf('a'))).toContain('upgrade rxraft')
+      expect(messageOf(await failureOf('a'))).toContain('upgrade rxraft')
       start('a')
       expect([await s.apply('a', 2), levelOf(s.node('a'))]).toEqual([3, LATEST_LEVEL])
     },

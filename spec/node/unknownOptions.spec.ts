@@ -94,7 +94,7 @@ const CALLS = {
 
 async function call(name: keyof typeof CALLS, more: object): Promise<unknown> {
   const result: unknown = CALLS[name](more)
-  return isObservable(result) ? firstValueFrom(result) : result
+  return await (isObservable(result) ? firstValueFrom(result) : result)
 }
 
 it.each(Object.keys(CALLS) as (keyof typeof CALLS)[])(

@@ -119,10 +119,7 @@ const leaves = ({ id, http }: MemberInfo, members$: AnyNode['members$']): Observ
   )
 
 /** The reports of another server, with the times of this one's clock, and when it goes silent. */
-export function messagesOf(
-  { id, http }: MemberInfo,
-  credentials: CredentialSource,
-): Observable<Message> {
+function messagesOf({ id, http }: MemberInfo, credentials: CredentialSource): Observable<Message> {
   const report$ = http === undefined ? EMPTY : reportsFrom(http, credentials)
   const lost$ = defer(() => of<Message>({ type: 'lost', server: id, at: Date.now() }))
   return defer(() => {

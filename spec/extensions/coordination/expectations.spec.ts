@@ -2,7 +2,7 @@
 
 import { throwError } from 'rxjs'
 import { RetryLater } from 'rxraft/coordination'
-import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { Timetable } from '../../../extensions/coordination/client/timetable.ts'
 import { jobMetrics } from '../../../extensions/admin/coordination/metrics.ts'
 import { createWorld, record } from './world.ts'

@@ -1,5 +1,5 @@
 import type { StoredScheduleOptions as Options, When } from 'rxraft/coordination'
-import { expect, it, onTestFinished, vi } from 'vitest'
+import { expect, it } from 'vitest'
 import { createWorld } from './world.ts'
 
 const EVERY = { every: 1000 }

@@ -1,4 +1,3 @@
-import { firstValueFrom } from 'rxjs'
 import { combine, ConfigError, defineMachine, UpgradeBlocked } from 'rxraft'
 import { describe, expect, it } from 'vitest'
 import { Servers, sum } from '../../docs/remedies/servers.ts'

@@ -32,10 +32,7 @@ import { snapshotMatchesReplay } from './snapshots/snapshotMatchesReplay.ts'
 import { voteOnce } from './raft/voteOnce.ts'
 import { witnessRules } from './members/witnessRules.ts'
 
-export { linearizable } from './linearizability/givenHistory.ts'
-export type { Verdict } from './linearizability/linearizability.ts'
-export type { Operation } from './linearizability/operation.ts'
-export type { Checker, CheckerFactory, Observation, Request, Response } from './observation.ts'
+export type { CheckerFactory } from './observation.ts'
 
 /** Checkers that need only the clients' view, and the identity of the cluster. */
 export const outsiders: readonly CheckerFactory[] = [

@@ -96,13 +96,6 @@ export function chaosSchedule(seed: number, options: ChaosOptions): readonly Fau
   return events.filter(({ at }) => at < duration).sort((a, b) => a.at - b.at)
 }
 
-/** The same schedule as a stream. It starts when it is subscribed to. */
-export const chaos = (
-  seed: number,
-  options: ChaosOptions,
-  scheduler: SchedulerLike,
-): Observable<Fault> => scheduled(chaosSchedule(seed, options), scheduler)
-
 /** Emits each fault at its time after the subscription. */
 export const scheduled = (
   schedule: readonly FaultEvent[],
