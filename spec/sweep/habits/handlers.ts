@@ -5,8 +5,8 @@ import { isCall, type Handler } from '../member.ts'
 import { pass, sleep } from '../world/clock.ts'
 import { callBack, handles, isSteady, isStream, once, type Habit, type Habits } from './habit.ts'
 
-/** The default timeout of a stop, which a handler that awaits the stop uses up. */
-const STOP_TIMEOUT_MS = 5_000
+/** The time that `leave()` gives work by default, which a handler that awaits it uses up. */
+const LEAVE_WORK_MS = 20_000
 
 /** Shorter than the time that a stop leaves for work. */
 const WORK_MS = 2_000
@@ -84,7 +84,7 @@ export const handlers: Habits = {
   },
   'handler awaits the stop': {
     when: (it) => handles(it) && isSteady(it),
-    workMs: STOP_TIMEOUT_MS,
+    workMs: LEAVE_WORK_MS,
     begin: (cell) => handleFirst(cell, () => cell.expect('the awaited stop', cell.world.stop())),
   },
   'resubscribe under a running handler': {
