@@ -31,8 +31,8 @@ async function servers(kind: Setup['kind'], grows: boolean) {
 
 describe('a server with 60 MB of rows in a heap of 128 MiB survives that they are all replaced', () => {
   const cases = [
-    ['table', 'snapshot', true, 'whole'],
     ['table', 'snapshot', false, 'whole'],
+    ['table', 'snapshot', true, 'whole'],
     ['Map', 'snapshot', true, 'whole'],
     ['Map', 'snapshot', false, 'whole'],
     ['object', 'snapshot', true, 'whole'],
