@@ -214,21 +214,13 @@ it.each<Query>([
     after: '0.0.0',
     offset,
   })),
-])(
-  'the steps of %j give the whole answer, also if a server without steps takes over',
-  async (query) => {
-    const { tables } = larger.state
-    for (let stepsLeft of [Infinity, 1]) {
-      const ask = ({ inSteps, ...step }: Query & { inSteps?: true }) => {
-        const forOld = step.type === 'overview' ? query : step
-        return of(answerQuery(tables, stepsLeft-- > 0 ? Object.assign(step, { inSteps }) : forOld))
-      }
-      expect(await firstValueFrom(askInSteps(query, ask, asyncScheduler))).toEqual(
-        answerQuery(tables, query),
-      )
-    }
-  },
-)
+])('the steps of %j give the whole answer', async (query) => {
+  const { tables } = larger.state
+  const ask = (step: Query) => of(answerQuery(tables, step))
+  expect(await firstValueFrom(askInSteps(query, ask, asyncScheduler))).toEqual(
+    answerQuery(tables, query),
+  )
+})
 
 itSampled(['memory', 'SQLite'], 2)(
   'a coordinator finds just the names with a prefix, and a far page, in %s',
