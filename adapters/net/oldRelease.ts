@@ -1,3 +1,3 @@
-/** The reason for refusing a peer, a client or a server that has shown a release before 0.9. */
+/** The reason for refusing a release before 0.9. It is short, because a refused peer logs only 80 characters. */
 export const tooOld = (who: string, release: string): string =>
-  `${who} runs rxraft ${release} or earlier, which cannot work with this release: upgrade it to 0.9 first`
+  `${who} runs rxraft ${release} or earlier: upgrade it to 0.9 first`
