@@ -229,10 +229,9 @@ it('the tokens of `rxraft serve` decide each request, on three servers', async (
       const caller = await as(token, leader, token === 'ann' && { secret })
       for (const [type, value, response, allowed] of requests) {
         const numbers = { session, number: type === 'propose' ? number++ : 1 }
-        const refusal = type === 'watch' ? 'error' : 'rejected'
         const got = await caller.ask(type, value, numbers)
         expect(got.type, `${token}: ${type} ${JSON.stringify(value)}`).toBe(
-          allowed.includes(token) ? response : refusal,
+          allowed.includes(token) ? response : 'rejected',
         )
         // The events of topics are for those who may watch them.
         if (got.type === 'applied') expect(Object(got.value)).not.toHaveProperty('changes')
