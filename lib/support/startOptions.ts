@@ -7,10 +7,10 @@ export interface StartOptions {
   readonly variable: string | undefined
 }
 
-export const ownOptions = (): StartOptions => ({
-  commandLine: process.execArgv ?? [],
-  variable: process.env?.['NODE_OPTIONS'],
-})
+export function ownOptions(): StartOptions {
+  const { execArgv = [], env } = globalThis.process
+  return { commandLine: execArgv, variable: env?.['NODE_OPTIONS'] }
+}
 
 interface Report {
   readonly header: { readonly commandLine: readonly string[] }
@@ -23,7 +23,7 @@ let reported: StartOptions | undefined
 export const optionsOfProcess = (): StartOptions => (reported ??= fromReport())
 
 function fromReport(): StartOptions {
-  const report = process.report as typeof process.report & { excludeNetwork: boolean }
+  const { report } = globalThis.process as NodeJS.Process & { report: { excludeNetwork: boolean } }
   const { excludeNetwork } = report
   try {
     // Otherwise the report would look up the name of each socket's peer.

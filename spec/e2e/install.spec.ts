@@ -279,14 +279,14 @@ import { file } from 'rxraft/storage/file'
 import { tcp } from 'rxraft/transport/tcp'
 import { connect } from 'rxraft/client'
 import { serveClients } from 'rxraft/client/server'
-import { simulate } from '../../tools/simulator/simulate.ts'
+import { cluster } from 'rxraft/testing'
 export const node: RaftNode<number, string> = raft({
   id: 'a',
   machine: { initial: 0, apply: (n: number, by: number) => [n + by, 'counted'] as const },
 })
 // @ts-expect-error: the commands are numbers
 node.propose('one')
-export const all = [propose(node), file, tcp, connect, serveClients, simulate]
+export const all = [propose(node), file, tcp, connect, serveClients, cluster]
 export const machine = combine(coordination)
 export class Service {
   readonly node = raft({ id: 'a', machine })
