@@ -22,6 +22,6 @@ export interface ThreadOptions {
   readonly errors?: readonly (abstract new (...values: never[]) => Error)[]
   /** Required if the replica has the option `codec`: the same one. Default: MessagePack. */
   readonly codec?: Codec<unknown>
-  /** `true` throws `ConfigError` for an unknown option. Default: one warning. */
+  /** Has no effect: give `strict` to `exposeReplica`. */
   readonly strict?: boolean
 }
