@@ -84,7 +84,13 @@ export interface Timing extends Bounds {
 export type ScheduledJobOptions = Omit<JobOptions, 'once' | 'onceUntil' | 'replace' | 'runAt'>
 
 /** The queue of `schedule(…).run`. */
-export const queueOfRuns = (schedule: string): string => `${schedule}:firings`
+export const queueOfRuns = (schedule: string): string => schedule + OF_RUNS
+
+const OF_RUNS = ':firings'
+
+/** The cron job whose runs a queue of this name would have. */
+export const cronJobOf = (queue: string): string | undefined =>
+  queue.endsWith(OF_RUNS) ? queue.slice(0, -OF_RUNS.length) : undefined
 
 export const MAX_SCHEDULES = 1_000_000
 /** The `next` of a stored schedule until a server has worked it out. */
@@ -298,8 +304,8 @@ export interface QueueInfo extends Readonly<Record<JobState, number>> {
   /** The number of stored schedules. Absent without any. */
   readonly schedules?: number
   /**
-   * The earliest `next` of its stored schedules, or 0 while one is not planned. It stays in the past while no server fires
-   * schedules. Only in an overview, and only if that schedule is among the next 256 of the cluster.
+   * The earliest `next` of its stored schedules, 0 while one is not planned, or the `next` of the cron job whose runs it has.
+   * It stays in the past while nothing fires. Only in an overview, and for a stored schedule only among the next 256 of the cluster.
    */
   readonly nextFiring?: number
   /** The firings of its schedules that did not run. Absent before the first one. */

@@ -87,7 +87,7 @@ function familiesOf(groups: readonly Group[], now: number): Family[] {
     {
       name: 'rxraft_jobs_schedule_overdue_seconds',
       type: 'gauge',
-      help: 'Time since the earliest stored schedule should have fired.',
+      help: 'Time since the earliest schedule should have fired.',
       samples: samples(
         ({ nextFiring }) => (nextFiring ? (now - nextFiring) / 1000 : 0),
         {},

@@ -9,6 +9,7 @@ import type {
   QueryResult,
   QueueInfo,
 } from '../protocol.ts'
+import { cronJobOf } from '../protocol.ts'
 import { allows, type Rule } from '../rules.ts'
 import { addCounts, isHidden, visibleJob } from './hidden.ts'
 import {
@@ -129,7 +130,9 @@ function overview(tables: Tables, query: Query<'overview'>): Overview | Step {
     : undefined
   const found = {
     queues: sorted(queues).map((queue): QueueInfo => {
-      const nextFiring = firings?.get(queue.name)
+      const cronJob = cronJobOf(queue.name)
+      const nextFiring =
+        firings?.get(queue.name) ?? (cronJob ? tables.schedules.get([cronJob])?.next : undefined)
       return { ...describeQueue(tables, queue), ...(nextFiring !== undefined && { nextFiring }) }
     }),
     schedules: sorted(schedules).map(({ name, expression, timeZone, last, next, dropped }) => ({
