@@ -1,4 +1,31 @@
+import { ConfigError } from '../protocol/errors.ts'
+import { isPlainObject } from '../protocol/support/values.ts'
 import type { Row } from './row.ts'
+
+/**
+ * Throws `ConfigError` for options that a call has no place for. A call without parameters may be a callback, which
+ * gets any value.
+ */
+export function refuseOptions(name: string, row: Row, values: readonly unknown[]): void {
+  const { takes = 0, hasOptions, hasComparer } = row
+  const given = values[hasComparer ? takes - 1 : takes]
+  if (
+    hasOptions ||
+    takes === 0 ||
+    typeof given !== 'object' ||
+    given === null ||
+    !isPlainObject(given)
+  )
+    return
+  const [option] = Object.keys(given)
+  if (option === undefined) return
+  const advice = hasComparer ? 'give the function isEqual in their place' : 'remove them'
+  throw new ConfigError(
+    `an option of ${name}`,
+    option,
+    `left out, because this call has no options: ${advice}`,
+  )
+}
 
 /** Says what a call would ignore among its arguments. It names no value, which may be a secret. */
 export function findIgnored(

@@ -32,8 +32,6 @@ export interface MemberRow {
   /** The part of a view's value that two subscribers must agree on. Default: all of it. */
   readonly essence?: (value: never) => unknown
   readonly takesSignal?: boolean
-  /** Throws `ConfigError` for an unknown option, even without `strict`. */
-  readonly isAlwaysStrict?: boolean
   /** One call of its handler ends before the next begins. */
   readonly isSerial?: boolean
   /** A call from inside its handler waits for that handler. */

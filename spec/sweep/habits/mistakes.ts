@@ -4,9 +4,6 @@ import { brief, codeOf, type Cell, type Seen, type Usage } from '../cell.ts'
 import { isMethod } from '../member.ts'
 import { type Habits, type Situation } from './habit.ts'
 
-/** The process warns of each option only once. */
-let unknownOptions = 0
-
 const isHealthy = ({ state }: Situation): boolean =>
   /(leader|strict|in production)$/.test(state.name)
 
@@ -26,20 +23,13 @@ function callTwice(cell: Cell, usage: Usage): Seen {
 
 export const mistakes: Habits = {
   'unknown option': {
-    when: (it) => isHealthy(it) && !it.state.isInProduction && it.member.options !== undefined,
+    when: (it) => isHealthy(it) && it.member.options !== undefined,
     isMistake: true,
     begin(cell) {
-      const { member, state, world } = cell
-      const name = `unknown${++unknownOptions}`
-      const first = callTwice(cell, { options: { [name]: 1 } })
+      const first = callTwice(cell, { options: { zebra: 1 } })
       return () => {
-        const isRefused =
-          codeOf(first.error) === 'config' && (first.error as Error).message.includes(name)
-        const warnings = world.warnings.filter((text) => text.includes(name))
-        if (member.isAlwaysStrict || state.strict) {
-          if (!isRefused) cell.fault(warnings.length > 0 ? 'only warns' : 'says nothing')
-        } else if (isRefused) cell.fault('refuses without strict', brief(first.error))
-        else checkSaidOnce(cell, warnings)
+        const isRefused = codeOf(first.error) === 'config' && String(first.error).includes('zebra')
+        if (!isRefused) cell.fault('is not refused', brief(first.error))
       }
     },
   },
