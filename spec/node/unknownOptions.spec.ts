@@ -125,7 +125,6 @@ it.each<[keyof typeof CALLS, string, string]>([
   ['follow', 'from', 'write after'],
   ['serveClients', 'checkCommand', 'write allow'],
   ['serveWebSockets', 'checkQuestion', 'write allow'],
-  ['interval', 'imediately', 'write immediately'],
 ])('%s says what to do about %s', async (name, option, advice) => {
   const error = await call(name, { [option]: 1 }).catch((it: unknown) => it)
   expect(error).toMatchObject({

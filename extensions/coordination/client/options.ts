@@ -29,7 +29,6 @@ const OPTIONS_OF = {
   run: `${WORK} attempts backoff jitter maxLosses overlap`,
   repeat: `${SCHEDULE} ${JOB}`,
   setSchedule: `${SCHEDULE} overlap startAt endAt key delay priority attempts backoff jitter maxLosses trace`,
-  'the interval of setSchedule': 'every immediately',
   schedules: 'after limit signal',
   deleteSchedule: 'removeJobs signal',
   'a job of addAll': `value ${JOB} runAt`,

@@ -25,7 +25,6 @@ import type { Link } from './link.ts'
 import { beginningOf, timetableOf } from './timetable.ts'
 import { decodeValue } from './values.ts'
 import type { QueueContext } from './workTypes.ts'
-import { checkNames } from './options.ts'
 
 /** A stored schedule with its options. Times are milliseconds since 1970. */
 export interface StoredSchedule<T = unknown> extends Timing, ScheduledJobOptions {
@@ -72,7 +71,6 @@ export function createStoredSchedules<T>({ link, name }: QueueContext): StoredSc
   const decode = (schedule: EncodedSchedule) => decodeSchedule<T>(schedule, link.clock.now())
   return {
     async setSchedule(schedule, when, value, options = {}) {
-      checkNames('the interval of setSchedule', when as object)
       const command = newSchedule(name, schedule, when, value, options)
       const { next } = timetableOf(command.timing)
       // A server says when "at once" is, because this clock may be some seconds off.

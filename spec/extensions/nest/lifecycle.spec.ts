@@ -124,7 +124,7 @@ it.each(['leave', 'stop'] as const)('a hook may await `%s()` itself', async (cal
   expect(hasEnded).toBe(true)
 })
 
-it('a handler may await the close of its application', async () => {
+it('a handler that awaits the close of its application goes on after the timeout of the shutdown', async () => {
   let hasClosed = false
   class Last {
     @Worker('last')
@@ -133,7 +133,7 @@ it('a handler may await the close of its application', async () => {
       hasClosed = true
     }
   }
-  const imports = [RaftModule.forTest({ leave: { timeout: 600_000 } })]
+  const imports = [RaftModule.forTest({ leave: { timeout: 300 } })]
   const { module, coordinator } = await start({ imports, providers: [Last] })
   await coordinator.queue('last').add(1)
   await expect.poll(() => hasClosed).toBe(true)
