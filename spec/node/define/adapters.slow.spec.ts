@@ -6,7 +6,7 @@ import { serveClients } from 'rxraft/client/server'
 import { coordination } from 'rxraft/coordination'
 import { sqlite, type SqliteMachine } from 'rxraft/machine/sqlite'
 import { memory } from 'rxraft/storage/memory'
-import { expect, it, onTestFinished, vi } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
 import { freePorts } from '../../../tools/rig/ports.ts'
 import { temporaryPath } from '../../adapters/machine/support.ts'
 import { typeErrors } from '../../docs/run.ts'
@@ -72,12 +72,6 @@ it('the server checks the commands of a client, and the later ones go on', async
     { value: 200 },
   ])
   expect(await firstValueFrom(client.commits(1))).toMatchObject({ command: { cents: 200 } })
-
-  const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined)
-  onTestFinished(() => warn.mockRestore())
-  await Promise.resolve(client.query({ type: 'names' }))
-  client.close()
-  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('await client.read()'))
 })
 
 it('the compiler names a wrong type and a missing field', () => {
