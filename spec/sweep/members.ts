@@ -162,7 +162,6 @@ const ROWS: Record<OwnerName, Rows> = {
     },
     history: { kind: 'local', args: () => [1, undefined] },
     consumerStatus: { kind: 'local' },
-    consumers: { kind: 'local' },
     callCounts: { kind: 'local' },
   },
   'node.promises': asPromises({ ...OPERATING, propose: MACHINE.propose }),
