@@ -39,7 +39,12 @@ describe('the shortcuts, explored exhaustively,', () => {
 
   it.each<[string, Partial<Bounds>, readonly string[]]>([
     ['two servers', { nodes: 2, entries: 1 }, forWrites],
-    ['two servers with a crash', { nodes: 2, entries: 1, crashes: 1 }, forWrites],
+    // A server that has started reads how far it must catch up.
+    [
+      'two servers with a crash',
+      { nodes: 2, entries: 1, crashes: 1 },
+      [...forWrites, 'self-confirmed read'],
+    ],
     ['two servers with a duplicate', { nodes: 2, entries: 1, duplicates: 1 }, forWrites],
     ['two servers with two events in a turn', { nodes: 2, entries: 1, turn: 2 }, forWrites],
     [
