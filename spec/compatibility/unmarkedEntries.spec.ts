@@ -27,7 +27,13 @@ it.each(Object.entries(MACHINES))(
         await lastValueFrom(a.snapshot())
       }),
     )
-    const machine = machineOf(today, directory) as today.Machine<number, number, number, null, number>
+    const machine = machineOf(today, directory) as today.Machine<
+      number,
+      number,
+      number,
+      null,
+      number
+    >
     const storage = today.file(join(directory, 'a'), SMALL)
     const node = today.raft({ id: 'a', machine, storage, log: false })
     node.connect()
