@@ -24,7 +24,7 @@ export async function runOld<T>(
     const storage = library.file(join(directory, id), { ...SMALL, ...(cluster && { cluster }) })
     const electionTimeout = id === ids[0] ? [1_000, 1_500] : [60_000, 90_000]
     const own = { id, members, storage, transport: net.join(id), electionTimeout, log: false }
-    return library.raft({ ...own, ...rest } as never) as Node
+    return library.raft({ ...own, ...rest } as never)
   })
   const running = nodes.map((node) => node.connect())
   for (const node of nodes)

@@ -173,8 +173,8 @@ describe('faults', () => {
       administration: { changes: Infinity, transfers: Infinity },
       faults: [
         { at: 1_000, type: 'crash', id: 'b', aim },
-        { at: 1_700, type: 'restart', id: 'b', aim },
-        { at: 1_800, type: 'partition', groups, aim: { as: 'a', number: 1 } },
+        { at: 2_700, type: 'restart', id: 'b', aim },
+        { at: 2_800, type: 'partition', groups, aim: { as: 'a', number: 1 } },
       ],
     })
     const leaders = trace!.flatMap((line) => {
@@ -184,9 +184,9 @@ describe('faults', () => {
     const leaderAt = (at: number) => leaders.filter((leader) => leader.at < at).at(-1)!.id
     const [crash, restart, partition] = schedule
     expect(crash).toEqual({ at: 1_000, type: 'crash', id: leaderAt(1_000) })
-    expect(restart).toEqual({ at: 1_700, type: 'restart', id: leaderAt(1_000) })
-    expect(leaderAt(1_800)).not.toBe(leaderAt(1_000))
-    expect(partition).toMatchObject({ groups: [[leaderAt(1_800)], { length: 2 }] })
+    expect(restart).toEqual({ at: 2_700, type: 'restart', id: leaderAt(1_000) })
+    expect(leaderAt(2_800)).not.toBe(leaderAt(1_000))
+    expect(partition).toMatchObject({ groups: [[leaderAt(2_800)], { length: 2 }] })
     expect(violations).toEqual([])
   })
 

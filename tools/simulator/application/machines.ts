@@ -151,7 +151,6 @@ export function booksDatabase(
   perform: Perform,
   comparesChanges: boolean,
 ): DurableMachine<Command, string, Query, string> {
-  // eslint-disable-next-line @typescript-eslint/unbound-method -- the simulated machine is made of closures
   const { fingerprint, ...store } = database.machine(perform)
   const direct = database.machine()
   const append = ({ index, term }: DurableUpgrade, key: Part, value: string): void =>
