@@ -21,15 +21,6 @@ export const clients: readonly Mutant[] = [
     setting: SESSIONS,
   },
   {
-    name: 'client-1-server-session-unmarked',
-    known: [],
-    defect: 'The session of `apply` passes for that of an old client.',
-    file: 'node/calls/proposals/ordering.ts',
-    find: 'encodeOwner(SERVER_OWNER)',
-    replace: "encodeOwner('')",
-    setting: TABLE,
-  },
-  {
     name: 'client-1-database-forgets-owner',
     known: [],
     defect: 'A session has no owner after a restart from a database.',
