@@ -43,14 +43,8 @@ function factoryOf(type: Type, modules: ModulesContainer): RaftWebSocketOptionsF
 }
 
 function check(options: RaftWebSocketOptions | undefined): void {
-  if (options?.allow === undefined)
-    throw new ConfigError(
-      'webSockets.allow',
-      undefined,
-      'what a page may do, such as { query: () => true }',
-    )
   for (const name of ['server', 'listen', 'https'])
-    if (Reflect.get(options, name) !== undefined)
+    if (Reflect.get(Object(options) as object, name) !== undefined)
       throw new ConfigError(
         'an option of webSockets',
         name,

@@ -8,6 +8,7 @@ import { libraryOf, type Library } from '../../tools/rig/released.ts'
 import { ALL, traces, yes } from '../adapters/client/allowRig.ts'
 import { counter, Wire } from '../adapters/client/harness.ts'
 import * as today from '../../tools/rig/library.ts'
+import { ALLOW_ALL } from '../support/allowAll.ts'
 
 function clientOf({ connect }: Library, servers: readonly string[]) {
   const client = connect({
@@ -40,7 +41,7 @@ async function clusterOf(machine = counter) {
       log: false,
     })
     running[i] = library
-      .serveClients(node, { cluster: 'shop', listen: addresses[i]!, ...options })
+      .serveClients(node, { allow: ALLOW_ALL, cluster: 'shop', listen: addresses[i]!, ...options })
       .subscribe()
     running[i].add(node.connect())
     return node

@@ -5,6 +5,7 @@ import { coordinate, coordination, serveCoordination } from 'rxraft/coordination
 import { expect, it, onTestFinished } from 'vitest'
 import { freePorts } from '../../tools/rig/ports.ts'
 import { folderWith, remove, start } from '../docs/run.ts'
+import { ALLOW_ALL } from '../support/allowAll.ts'
 
 const WORKER = `
 import { takeWhile } from 'rxjs'
@@ -24,7 +25,12 @@ it('a worker that blocks beyond its session loses the job, finishes it later, an
   const listen = `127.0.0.1:${port}`
   const node = raft({ id: 'a', machine: combine(coordination) })
   const running = node.connect()
-  serveClients(node, { cluster: 'shop', listen, ...serveCoordination(node) }).subscribe()
+  serveClients(node, {
+    allow: ALLOW_ALL,
+    cluster: 'shop',
+    listen,
+    ...serveCoordination(node),
+  }).subscribe()
   const folder = folderWith(WORKER)
   const worker = start(folder, listen)
   const exit = once(worker.process, 'exit')

@@ -20,8 +20,8 @@ it('after cluster.disconnect(), a worker ends although clients are connected ove
       const machine = { initial: 0, apply: (count) => [count, count], query: (count) => count }
       const node = await replica({ machine, directory: 'data', sameHost: true })
       const server = createServer().listen(${http}, '127.0.0.1')
-      serveWebSockets(node, { cluster: 'shop', server, WebSocketServer }).subscribe()
-      serveClients(node, { cluster: 'shop', listen: '127.0.0.1:${tcp}' }).subscribe()
+      serveWebSockets(node, { allow: { command: () => true, query: () => true }, cluster: 'shop', server, WebSocketServer }).subscribe()
+      serveClients(node, { allow: { command: () => true, query: () => true }, cluster: 'shop', listen: '127.0.0.1:${tcp}' }).subscribe()
       node.onStop(() => server.close())
     } else {
       const worker = cluster.fork()

@@ -13,6 +13,7 @@ import { duringTest } from '../support/duringTest.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
 import { frozen } from '../support/frozen.ts'
 import { runOld, SMALL } from '../support/oldClusters.ts'
+import { ALLOW_ALL } from '../support/allowAll.ts'
 
 const directory = temporaryDirectories()
 const members = ['a', 'b', 'c']
@@ -98,7 +99,7 @@ it('clients leave a server that differs, and a repair of several chunks outlasts
   for (const id of members) await start(id, id === 'a' ? repaired : large)
   const listen = await addresses()
   members.forEach((id, i) =>
-    duringTest(serveClients(nodes[id]!, { cluster: 'shop', listen: listen[i]! })),
+    duringTest(serveClients(nodes[id]!, { allow: ALLOW_ALL, cluster: 'shop', listen: listen[i]! })),
   )
   await Promise.allSettled([nodes.a!.apply('100')])
   await until(

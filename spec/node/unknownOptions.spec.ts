@@ -22,6 +22,7 @@ import { startThread } from 'rxraft/thread'
 import { network } from 'rxraft/transport/memory'
 import { prober, tcp } from 'rxraft/transport/tcp'
 import { withEntryLevel } from '../../lib/support/entryLevel.ts'
+import { ALLOW_ALL } from '../support/allowAll.ts'
 
 const machine = {
   initial: 0,
@@ -75,10 +76,17 @@ const CALLS = {
   'the operator query': (more) => of(null).pipe(query(node, more)),
   metrics: (more) => metrics(node, more),
   admin: (more) => admin(node, more),
-  serveClients: (more) => serveClients(node, { listen, cluster: 'shop', ...more }),
-  serveWebSockets: (more) => serveWebSockets(node, { listen, cluster: 'shop', ...more }),
+  serveClients: (more) =>
+    serveClients(node, { allow: ALLOW_ALL, listen, cluster: 'shop', ...more }),
+  serveWebSockets: (more) =>
+    serveWebSockets(node, { allow: ALLOW_ALL, listen, cluster: 'shop', ...more }),
   https: (more) =>
-    serveWebSockets(node, { listen, cluster: 'shop', https: { cert: '', key: '', ...more } }),
+    serveWebSockets(node, {
+      allow: ALLOW_ALL,
+      listen,
+      cluster: 'shop',
+      https: { cert: '', key: '', ...more },
+    }),
   connect: (more) => connect({ servers, cluster: 'shop', ...more }),
   'connect of the store': (more) => connectToStore({ servers, ...more }),
   coordinate: (more) => coordinate(jobNode, more),

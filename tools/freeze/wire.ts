@@ -61,7 +61,13 @@ export async function recordWire({ release, library, directory }: Old) {
   await firstValueFrom(a.leader$.pipe(filter(Boolean)))
   await new Promise((listening) =>
     running.add(
-      library.serveClients(a, { cluster: 'shop', listen: clients.listen }).subscribe(listening),
+      library
+        .serveClients(a, {
+          allow: { command: () => true, query: () => true },
+          cluster: 'shop',
+          listen: clients.listen,
+        })
+        .subscribe(listening),
     ),
   )
   const client = library.connect({ servers: [clients.address], cluster: 'shop', machine })

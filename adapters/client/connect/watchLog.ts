@@ -103,6 +103,7 @@ class WatchSubscription<T> implements ConnectionWaiter {
       bytes: this.request.bytes,
       write: (writer, id) => this.request.write(writer, id, this.#next),
       received: (bytes, index, isLast) => {
+        this.#refusal = undefined
         const isKnown = known > 0
         known -= isKnown ? 1 : 0
         this.#received = isLast ? 0 : this.#received + (isKnown ? 0 : 1)

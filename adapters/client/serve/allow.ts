@@ -32,8 +32,8 @@ export interface Allow<C = unknown, Q = unknown> {
   readonly command?: (command: C, caller: Caller) => Permission
   /** Decides about `read` and `query`, and about each answer of `liveQuery`. */
   readonly query?: (query: Q, caller: Caller) => Permission
-  /** Decides about `commits`, which shows the commands of everybody. */
+  /** Decides about `commits`, which shows the commands of everybody, and about each batch of them. */
   readonly commits?: (caller: Caller) => Permission
-  /** Decides about `watch` and `announce`, before the option `watch` gets the topic. */
+  /** Decides about `watch` and `announce`, before the option `watch` gets the topic, and about each batch of events. */
   readonly watch?: (topic: unknown, caller: Caller) => Permission
 }

@@ -1,5 +1,5 @@
 import type { Caller } from './allow.ts'
-import { CheckedQuery } from './checkedQuery.ts'
+import { CheckedStream } from './checkedStream.ts'
 import type { Listener } from './listener.ts'
 import { lastAnswer } from './liveAnswers.ts'
 import { LiveSender } from './liveSender.ts'
@@ -38,21 +38,18 @@ export class ClientStreams<C, R, Q, A> {
   }
 
   liveQuery(passed: Passed): undefined {
-    const { permissions, responses } = this.client
-    this.#start(passed.request.id, (target) => {
-      const query = new CheckedQuery(passed, permissions, responses.codec)
-      return new LiveSender(this.listener.answersTo, query, target)
-    })
+    this.#start(passed, (target, query) => new LiveSender(this.listener.answersTo, query, target))
   }
 
   commits(passed: Passed): undefined {
-    this.#start(passed.request.id, (target) => tailCommits(this.listener.node, passed, target))
+    const from = passed.request.number
+    this.#start(passed, (target, stream) => tailCommits(this.listener.node, stream, from, target))
   }
 
   watch(passed: Passed): undefined {
-    const { options } = this.listener
-    this.#start(passed.request.id, (target) =>
-      tailTopic(options, passed, this.client.caller, target),
+    const from = passed.request.number
+    this.#start(passed, (target, topic) =>
+      tailTopic(this.listener.options, topic, from, this.client.caller, target),
     )
   }
 
@@ -75,8 +72,12 @@ export class ClientStreams<C, R, Q, A> {
     }
   }
 
-  #start(id: number, tail: (target: StreamTarget) => LogTailer<unknown> | LiveSender): undefined {
-    const { recipient, responses, memory } = this.client
+  #start(
+    passed: Passed,
+    tail: (target: StreamTarget, stream: CheckedStream) => LogTailer<unknown> | LiveSender,
+  ): undefined {
+    const { recipient, responses, memory, permissions } = this.client
+    const { id } = passed.request
     // Its argument counts with the streams, and must not keep large queries waiting.
     memory.release(id)
     let hasFailed = false
@@ -87,7 +88,8 @@ export class ClientStreams<C, R, Q, A> {
     const isFull = () =>
       recipient.unsent > WATCH_HIGH_WATER_MARK || !this.listener.budget.hasRoom(recipient)
     try {
-      const tailer = tail({ id, responses, isFull, fail })
+      const stream = new CheckedStream(passed, permissions, responses.codec)
+      const tailer = tail({ id, responses, isFull, fail }, stream)
       if (!hasFailed) this.requests.cancellable.set(id, tailer)
       tailer.pump()
     } catch (error) {

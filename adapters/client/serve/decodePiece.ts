@@ -26,7 +26,8 @@ export function decodePiece<C>(
   if (isCommand && bytes.length > tools.maxCommandBytes)
     return new CommandTooLarge(bytes.length, tools.maxCommandBytes)
   // Later checks need these bytes without their frame, and the first could change them through a binary value.
-  if (request.type === 'liveQuery') request.bytes = new Uint8Array(bytes)
+  if (request.type === 'liveQuery' || request.type === 'watch')
+    request.bytes = new Uint8Array(bytes)
   try {
     const draft = memory.decode(isCommand ? codec : values, bytes, row.piece, id)
     return (isCommand ? undefined : memory.open(request)) ?? new Unchecked(draft)

@@ -1,6 +1,6 @@
 import type { Observable } from 'rxjs'
 import type { RaftNode } from '../../../lib/types/node.ts'
-import type { CheckedQuery } from './checkedQuery.ts'
+import type { CheckedStream } from './checkedStream.ts'
 import type { Checks } from './checks.ts'
 import type { Entrance } from './entrance.ts'
 import type { ClientHandlerOptions } from './handlerOptions.ts'
@@ -18,5 +18,5 @@ export interface Listener<C, R, Q, A> {
   readonly checks: Checks
   readonly batch: BatchPerTurn
   readonly budget: ResponseBudget
-  readonly answersTo: (query: CheckedQuery) => Observable<A>
+  readonly answersTo: (query: CheckedStream) => Observable<A>
 }

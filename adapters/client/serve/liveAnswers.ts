@@ -18,7 +18,7 @@ import { innerOf } from '../../../lib/boundary/operatorRows.ts'
 import { asChecked } from '../../../lib/boundary/thread.ts'
 import { FOR_CLIENT } from '../../../lib/support/clientMemory.ts'
 import type { RaftNode } from '../../../lib/types/node.ts'
-import type { CheckedQuery } from './checkedQuery.ts'
+import type { CheckedStream } from './checkedStream.ts'
 
 /** Milliseconds in which a server must confirm that it is up to date, and between two confirmations. */
 export const CONFIRM_MS = 3_000
@@ -31,7 +31,7 @@ export const CONFIRM_MS = 3_000
 export function liveAnswers<C, R, Q, A>(
   node: RaftNode<C, R, Q, A>,
   scheduler: SchedulerLike,
-): (query: CheckedQuery) => Observable<A> {
+): (query: CheckedStream) => Observable<A> {
   const confirmed$ = defer(() => innerOf(node, 'readIndex')({ timeout: CONFIRM_MS }))
   const behind$ = timer(CONFIRM_MS, scheduler).pipe(
     switchMap(() => confirmed$),
@@ -41,7 +41,7 @@ export function liveAnswers<C, R, Q, A>(
   )
   const hideFailure = hideFailureOf<A>(node)
   // One subscriber takes all three sources, because `switchMap` and `takeUntil` would keep four more for each live query.
-  const follow = (query: CheckedQuery) =>
+  const follow = (query: CheckedStream) =>
     new Observable<A>((subscriber) => {
       const answers$ = defer(() =>
         innerOf(node, 'liveQuery')(asChecked(node, query.value as Q), FOR_CLIENT as never),
@@ -59,7 +59,7 @@ export function liveAnswers<C, R, Q, A>(
 /** The latest answer to a live query that this server has answered before. It needs no quorum, which may have stopped. */
 export const lastAnswer = <C, R, Q, A>(
   node: RaftNode<C, R, Q, A>,
-  query: CheckedQuery,
+  query: CheckedStream,
 ): Observable<A> =>
   innerOf(node, 'liveQuery')(asChecked(node, query.value as Q)).pipe(take(1), hideFailureOf(node))
 

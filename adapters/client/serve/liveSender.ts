@@ -3,12 +3,12 @@ import { isRaftError, Stopped } from '../../../lib/protocol/errors.ts'
 import { isObject } from '../../../lib/results/search.ts'
 import { sharedBytes } from '../../../lib/results/sharedBytes.ts'
 import { noMemory } from '../../../lib/support/clientMemory.ts'
-import type { CheckedQuery, Recheck } from './checkedQuery.ts'
+import type { CheckedStream, Recheck } from './checkedStream.ts'
 import { encodeAnswer } from './encodeAnswer.ts'
 import { HeldAnswer } from './heldAnswer.ts'
 import type { StreamTarget } from './streams.ts'
 
-type AnswersTo = (query: CheckedQuery) => Observable<unknown>
+type AnswersTo = (query: CheckedStream) => Observable<unknown>
 
 /** The error of a handler may quote the data of a user, so it needs a check as an answer does. */
 class Thrown {
@@ -31,7 +31,7 @@ export class LiveSender {
 
   constructor(
     private answersTo: AnswersTo,
-    private readonly query: CheckedQuery,
+    private readonly query: CheckedStream,
     private readonly target: StreamTarget,
   ) {
     this.#follow()

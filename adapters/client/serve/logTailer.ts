@@ -1,6 +1,7 @@
 import { Subscription, type Observable } from 'rxjs'
 import type { Index } from '../../../lib/protocol/types.ts'
 import type { LogEvent } from '../protocol/logEvent.ts'
+import type { Recheck } from './checkedStream.ts'
 
 /** Events from an index on, and where to read on. */
 export interface EventPage<T> {
@@ -36,28 +37,36 @@ export interface WatchSink<T> {
   readonly fail: (error: unknown) => void
 }
 
+/** Decides about each page of a {@link LogTailer}. */
+export interface WatchGuard<T> {
+  readonly check: () => Recheck | Promise<Recheck>
+  /** Returns the source for the topic that the latest check has left. */
+  readonly reopen: () => WatchSource<T>
+  /** Whether a page is read again after a slow check, to save memory. Some sources give each event only once. */
+  readonly readsAgain: boolean
+}
+
 /**
  * Reads events along the log, as fast as the sink takes them, so that nothing piles up here. Call `pump` when
  * the sink can take more.
  */
 export class LogTailer<T> {
-  readonly #subscription = new Subscription()
+  #growth = new Subscription()
   #next: Index
+  /** The events before this index existed when the latest check began, which has passed. */
+  #allowedUntil: Index = 0
   #isCaughtUp = false
   #isPumping = false
+  #isChecking = false
 
   constructor(
-    readonly source: WatchSource<T>,
+    public source: WatchSource<T>,
+    private readonly guard: WatchGuard<T>,
     from: Index,
     private readonly sink: WatchSink<T>,
   ) {
     this.#next = from
-    const grown = (): void => {
-      if (this.#isCaughtUp) this.pump()
-    }
-    this.#subscription.add(
-      source.grown$.subscribe({ next: grown, error: (error: unknown) => this.#fail(error) }),
-    )
+    this.#follow()
   }
 
   /** Reads until there are no more events, or the sink is full. */
@@ -66,7 +75,7 @@ export class LogTailer<T> {
     this.#isPumping = true
     try {
       this.#isCaughtUp = false
-      while (!this.#subscription.closed && !this.#isCaughtUp && !this.sink.isFull())
+      while (!this.#growth.closed && !this.#isChecking && !this.#isCaughtUp && !this.sink.isFull())
         this.#readPage()
     } catch (error) {
       this.#fail(error)
@@ -76,11 +85,57 @@ export class LogTailer<T> {
   }
 
   unsubscribe(): void {
-    this.#subscription.unsubscribe()
+    this.#growth.unsubscribe()
+  }
+
+  #follow(): void {
+    const grown = (): void => {
+      if (this.#isCaughtUp) this.pump()
+    }
+    this.#growth.unsubscribe()
+    const own = (this.#growth = new Subscription())
+    own.add(
+      this.source.grown$.subscribe({ next: grown, error: (error: unknown) => this.#fail(error) }),
+    )
   }
 
   #readPage(): void {
-    const { items, next } = this.source.read(this.#next)
+    const page = this.source.read(this.#next)
+    const until = this.#allowedUntil
+    // A check covers one attempt to send, because a slow client may take the rest much later.
+    this.#allowedUntil = 0
+    if (page.items.length === 0) return this.#send(page)
+    if (page.items[0]!.index < until) return this.#send(partOf(page, until))
+    const recheck = this.guard.check()
+    if (!(recheck instanceof Promise)) return this.#onChecked(recheck, page.next, page)
+    this.#await(recheck, page.next, this.guard.readsAgain ? undefined : page)
+  }
+
+  #await(recheck: Promise<Recheck>, until: Index, page: EventPage<T> | undefined): void {
+    this.#isChecking = true
+    void recheck.then((it) => {
+      this.#onChecked(it, until, page)
+      this.#isChecking = false
+      this.pump()
+      this.#allowedUntil = 0
+    })
+  }
+
+  #onChecked(recheck: Recheck, until: Index, page: EventPage<T> | undefined): void {
+    if (typeof recheck !== 'string') return this.#fail(recheck)
+    if (this.#growth.closed) return
+    try {
+      if (recheck === 'same' && page !== undefined) return this.#send(page)
+      this.#allowedUntil = until
+      if (recheck === 'same') return
+      this.source = this.guard.reopen()
+      this.#follow()
+    } catch (error) {
+      this.#fail(error)
+    }
+  }
+
+  #send({ items, next }: EventPage<T>): void {
     for (const [i, event] of items.entries()) {
       const following = items[i + 1]
       this.sink.next(event, following?.index !== event.index)
@@ -95,8 +150,13 @@ export class LogTailer<T> {
   }
 
   #fail(error: unknown): void {
-    if (this.#subscription.closed) return
-    this.#subscription.unsubscribe()
+    if (this.#growth.closed) return
+    this.#growth.unsubscribe()
     this.sink.fail(error)
   }
 }
+
+const partOf = <T>(page: EventPage<T>, until: Index): EventPage<T> =>
+  page.next <= until
+    ? page
+    : { items: page.items.filter(({ index }) => index < until), next: until }

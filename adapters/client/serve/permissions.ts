@@ -73,7 +73,11 @@ export class Permissions {
 
   #checkOwner(request: GuardedRequest, value: unknown): Ruling {
     const { type, row, head } = request
-    const passed = new Passed(request, value, this.checks.policy.mayWrite[row.needs])
+    const passed = new Passed(
+      request,
+      value,
+      this.checks.policy.mayWrite && row.needs !== 'commits',
+    )
     const decision = type === 'propose' ? this.sessions.checkOwner(head.session) : undefined
     if (!(decision instanceof Promise)) return decision ?? passed
     passed.keep()

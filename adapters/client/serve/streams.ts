@@ -3,10 +3,10 @@ import { isPending } from '../../../lib/support/commandRules.ts'
 import type { RaftNode } from '../../../lib/types/node.ts'
 import { InvalidRequest } from '../protocol/errors.ts'
 import type { Caller } from './allow.ts'
+import type { CheckedStream } from './checkedStream.ts'
 import { commitsOf } from './commitsOf.ts'
 import type { ClientHandlerOptions } from './handlerOptions.ts'
-import { LogTailer, type WatchSink, type WatchSource } from './logTailer.ts'
-import type { Passed } from './permissions.ts'
+import { LogTailer, type WatchGuard, type WatchSink, type WatchSource } from './logTailer.ts'
 import type { Responses } from './responses.ts'
 
 /** The request of a client that gets the events. */
@@ -18,12 +18,14 @@ export interface StreamTarget extends Pick<WatchSink<unknown>, 'isFull' | 'fail'
 /** Sends the commands in the log from an index on, once it is pumped. */
 export const tailCommits = <C>(
   node: Pick<RaftNode<C, unknown>, 'history' | 'status$' | 'codec'>,
-  { request }: Passed,
+  stream: CheckedStream,
+  from: Index,
   target: StreamTarget,
 ): LogTailer<unknown> =>
   tail(
     commitsOf(node),
-    request.number,
+    { check: () => stream.check(), reopen: () => commitsOf(node), readsAgain: true },
+    from,
     target,
     // Entries that the codec cannot decode are sent as they stand in the log.
     ({ command, error }) =>
@@ -34,29 +36,34 @@ export const tailCommits = <C>(
 /** The same for the events of a topic. Index 0 asks for new events only. Throws what `watch` throws. */
 export function tailTopic(
   { watch }: Pick<ClientHandlerOptions<never, never>, 'watch'>,
-  { value: topic, request: { number: from } }: Passed,
+  topic: CheckedStream,
+  from: Index,
   { request }: Caller,
   target: StreamTarget,
 ): LogTailer<unknown> {
   if (watch === undefined) throw new InvalidRequest('this server has no topics to watch')
-  const source = watch(topic, request)
-  if (isPending(source)) {
+  const open = () => {
+    const source = watch(topic.value, request)
+    if (!isPending(source)) return source
     source.then(undefined, () => undefined)
     throw new InvalidRequest("the server's option `watch` is async: move its check to allow.watch")
   }
+  const source = open()
   const first = from === 0 ? source.from : from
   if (from === 0) target.responses.progress(target.id, first)
-  return tail(source, first, target, (item) => target.responses.codec.encode(item))
+  const guard = { check: () => topic.check(), reopen: open, readsAgain: false }
+  return tail(source, guard, first, target, (item) => target.responses.codec.encode(item))
 }
 
 function tail<T>(
   source: WatchSource<T>,
+  guard: WatchGuard<T>,
   from: Index,
   { id, responses, isFull, fail }: StreamTarget,
   encode: (item: T) => Uint8Array,
   hasFailed?: (item: T) => boolean,
 ): LogTailer<unknown> {
-  const tailer = new LogTailer<T>(source, from, {
+  const tailer = new LogTailer<T>(source, guard, from, {
     isFull,
     next: ({ index, item }, isLast) => {
       if (hasFailed?.(item) === true) responses.progress(id, index)

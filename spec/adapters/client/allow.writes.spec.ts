@@ -166,7 +166,6 @@ describe('commands', () => {
   })
 
   it.each([
-    ['no check', {}, 0],
     ['the checks of the store', { allow: clientService(undefined!, undefined!, 9).allow }, 0],
     ['a check', { allow: ALL }, 1],
   ])('a server with %s encodes a command only if it must', async (_, options, expected) => {

@@ -7,6 +7,7 @@ import type { Leader } from '../../../lib/types/node.ts'
 import { journal } from '../../node/scenarios/support.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { raft } from '../../support/standIn.ts'
+import { ALLOW_ALL } from '../../support/allowAll.ts'
 
 /** A server with a fake node, whose leader comes from `leader$` and whose log holds these words. */
 async function serve(listen: string, ...words: readonly string[]) {
@@ -16,9 +17,11 @@ async function serve(listen: string, ...words: readonly string[]) {
   const clock = new VirtualTimeScheduler()
   let address: string | undefined
   const options = { cluster: 'shop', listen, scheduler: clock }
-  const serving = serveClients({ ...node, leader$ }, options).subscribe(({ message }) => {
-    address ??= /[\d.]+:\d+$/.exec(message)?.[0]
-  })
+  const serving = serveClients({ ...node, leader$ }, { allow: ALLOW_ALL, ...options }).subscribe(
+    ({ message }) => {
+      address ??= /[\d.]+:\d+$/.exec(message)?.[0]
+    },
+  )
   const running = node.connect()
   onTestFinished(() => serving.unsubscribe())
   onTestFinished(() => running.unsubscribe())

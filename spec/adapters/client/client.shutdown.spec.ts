@@ -9,6 +9,7 @@ import { eventually } from '../../../tools/rig/eventually.ts'
 import { ALL } from './allowRig.ts'
 import { clientOf, TestCluster, useWireHere, Wire } from './harness.ts'
 import { RawCaller } from './rawCaller.ts'
+import { ALLOW_ALL } from '../../support/allowAll.ts'
 
 /** A node with a port of its own, and with the HTTP server of an application. */
 async function application(options: object = {}) {
@@ -16,7 +17,7 @@ async function application(options: object = {}) {
   const { node, address: other } = await (await TestCluster.open('a')).leader()
   const server = createServer()
   const shared = { cluster: 'shop', server, WebSocketServer }
-  const serving = serveWebSockets(node, { ...shared, ...options }).subscribe()
+  const serving = serveWebSockets(node, { allow: ALLOW_ALL, ...shared, ...options }).subscribe()
   onTestFinished(() => (serving.unsubscribe(), void server.close()))
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const { port } = server.address() as AddressInfo

@@ -9,6 +9,7 @@ import { frame } from '../../../adapters/net/frame.ts'
 import { raft } from '../../../node/main.ts'
 import { clientOf, dialOnce, TestCluster, connectRaw, useWire, type TestServer } from './harness.ts'
 import { liveBufferBytes } from '../../support/memory.ts'
+import { ALLOW_ALL } from '../../support/allowAll.ts'
 
 beforeAll(() => useWire('ws'))
 
@@ -51,7 +52,7 @@ describe('HTTP requests that are not for this server', () => {
     const machine = { initial: 0, apply: (n: number) => [n, n] as const }
     const node = raft({ id: 'a', machine })
     const options = { cluster: 'shop', server, WebSocketServer }
-    const serving = serveWebSockets(node, options).subscribe()
+    const serving = serveWebSockets(node, { allow: ALLOW_ALL, ...options }).subscribe()
     const running = node.connect()
     const site = { address: `ws://127.0.0.1:${port}/clients` } as TestServer
     expect(await ask(site, asked('/elsewhere'))).toBe('somebody else')

@@ -23,6 +23,7 @@ import { raft } from '../../../node/main.ts'
 import { authority } from '../transport/certificates.ts'
 import { clientOf, HELLO, TestCluster, connectRaw, useWire, type TestServer } from './harness.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
+import { ALLOW_ALL } from '../../support/allowAll.ts'
 
 beforeAll(() => useWire('ws'))
 
@@ -262,6 +263,7 @@ describe('an option that cannot be', () => {
   ])('serveWebSockets() refuses %s', (_, options, expected) => {
     const wrong = () =>
       serveWebSockets(node(), {
+        allow: ALLOW_ALL,
         cluster: 'shop',
         listen: '127.0.0.1:0',
         WebSocketServer,
@@ -292,6 +294,7 @@ describe.skipIf(own === undefined)(
       const { port } = server.address() as { readonly port: number }
       const started = node()
       const serving = serveWebSockets(started, {
+        allow: ALLOW_ALL,
         cluster: 'shop',
         server,
         WebSocketServer,

@@ -21,6 +21,7 @@ import { RawClient } from '../transport/rawClient.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { raft } from '../../support/standIn.ts'
 import { READS_CODES } from '../../../adapters/client/protocol/refusals.ts'
+import { ALLOW_ALL } from '../../support/allowAll.ts'
 
 /** A counter that returns its new value in words. It throws for 1000. */
 export const counter: Machine<number, number, string, string, number> = {
@@ -163,7 +164,7 @@ export function dialOnce(
 /** Starts a node with a port for clients. */
 export async function site(node: Node, options: Options): Promise<TestServer> {
   const notices: Notice[] = []
-  const port = { cluster: 'shop', listen: '127.0.0.1:0', ...options }
+  const port = { allow: ALLOW_ALL, cluster: 'shop', listen: '127.0.0.1:0', ...options }
   const notices$ = wireName === 'tcp' ? serveClients(node, port) : serveWebSockets(node, port)
   const serving = notices$.subscribe({
     next: (notice) => notices.push(notice),

@@ -17,6 +17,7 @@ import { libraryOf } from '../../../tools/rig/released.ts'
 import { clientOf, connectRaw, dialOnce, HELLO, TestCluster } from './harness.ts'
 
 type Options = Partial<ServeWebSocketsOptions<number, string, string>>
+import { ALL } from './allowRig.ts'
 
 const old = await libraryOf()
 
@@ -33,6 +34,7 @@ async function open(options: Options, serve = serveWebSockets) {
   const serving = serve(node, {
     cluster: 'shop',
     server,
+    allow: ALL,
     ...options,
   }).subscribe()
   onTestFinished(() => (serving.unsubscribe(), void server.close()))

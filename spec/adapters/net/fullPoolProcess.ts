@@ -10,6 +10,7 @@ import { prober, tcp, type TcpOptions } from 'rxraft/transport/tcp'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { authority } from '../transport/certificates.ts'
 import { heartbeat, roundsFrom, start, type TestPeer } from '../transport/testPeer.ts'
+import { ALLOW_ALL } from '../../support/allowAll.ts'
 
 type Protection = 'nothing' | 'a secret' | 'certificates'
 
@@ -77,8 +78,17 @@ const client =
     const serve = (port: number): Subscription => {
       const options = { cluster: 'spec', listen: `127.0.0.1:${port}` }
       return scheme === ''
-        ? serveClients(node, { ...options, ...protection(kind, 'raft://spec/a') }).subscribe()
-        : serveWebSockets(node, { ...options, secret, WebSocketServer }).subscribe()
+        ? serveClients(node, {
+            allow: ALLOW_ALL,
+            ...options,
+            ...protection(kind, 'raft://spec/a'),
+          }).subscribe()
+        : serveWebSockets(node, {
+            allow: ALLOW_ALL,
+            ...options,
+            secret,
+            WebSocketServer,
+          }).subscribe()
     }
     const path = scheme && '/clients'
     const remote = connect({

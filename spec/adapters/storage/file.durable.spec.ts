@@ -7,6 +7,7 @@ import { raft } from '../../../node/raft.ts'
 import { SimulatedDatabase } from '../../../tools/simulator/durable/simulatedDatabase.ts'
 import { directory } from './compactedLog.ts'
 import { released } from './directories.ts'
+import { ALLOW_ALL } from '../../support/allowAll.ts'
 
 const append = (value: string) => ({ type: 'append', key: 'list', value }) as const
 
@@ -50,7 +51,11 @@ describe('a durable machine with its log in files', () => {
   it('serves the commands, queries and commits of a client', async () => {
     const { machine, start } = server()
     const { node } = start('shop')
-    const notices$ = serveClients(node, { cluster: 'shop', listen: '127.0.0.1:0' }).pipe(share())
+    const notices$ = serveClients(node, {
+      allow: ALLOW_ALL,
+      cluster: 'shop',
+      listen: '127.0.0.1:0',
+    }).pipe(share())
     const serving = notices$.subscribe()
     onTestFinished(() => serving.unsubscribe())
     const [address] = /127\.0\.0\.1:\d+/.exec((await firstValueFrom(notices$)).message)!

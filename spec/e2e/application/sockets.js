@@ -4,7 +4,11 @@ import { serveWebSockets } from 'rxraft/client/websocket'
 
 const node = raft({ id: 'a', machine: { initial: 0, apply: (n, text) => [n, text.length] } })
 node.connect()
-serveWebSockets(node, { cluster: 'shop', listen: '127.0.0.1:0' }).subscribe(async ({ message }) => {
+serveWebSockets(node, {
+  allow: { command: () => true, query: () => true },
+  cluster: 'shop',
+  listen: '127.0.0.1:0',
+}).subscribe(async ({ message }) => {
   const client = connect({
     cluster: 'shop',
     servers: [`http://${message.split(' ').at(-1)}/clients`],

@@ -12,6 +12,7 @@ import { serveClients } from 'rxraft/client/server'
 import { coordinate, coordination, serveCoordination } from 'rxraft/coordination'
 import { file } from 'rxraft/storage/file'
 import { tcp } from 'rxraft/transport/tcp'
+import { ALLOW_ALL } from '../../support/allowAll.ts'
 
 export type Costs = Record<
   'messages' | 'fileWrites' | 'wakeUps' | 'timers' | 'steps' | 'calls',
@@ -156,7 +157,7 @@ const onFollower = {
 const listen = `127.0.0.1:${clientPort}`
 const link = { cluster: 'costs', idleTimeout: PATIENCE_MS }
 const { watch } = serveCoordination(leader)
-const notice$ = serveClients(leader, { ...link, listen, watch }).pipe(share())
+const notice$ = serveClients(leader, { allow: ALLOW_ALL, ...link, listen, watch }).pipe(share())
 notice$.subscribe()
 await firstValueFrom(notice$)
 const client = connect({ ...link, servers: [listen], strict: false })

@@ -6,6 +6,7 @@ import { serveClients } from 'rxraft/client/server'
 import { coordinate, coordination, enqueue, serveCoordination } from 'rxraft/coordination'
 import { file } from 'rxraft/storage/file'
 import { tcp } from 'rxraft/transport/tcp'
+import { ALLOW_ALL } from '../../support/allowAll.ts'
 
 const [directory, repeats, clientPort, ...ports] = process.argv.slice(2)
 const WARM_UP_CALLS = 30
@@ -44,9 +45,12 @@ const leaderId = (await firstValueFrom(nodes[0]!.leader$))!.id
 const leader = nodes.find(({ id }) => id === leaderId)!
 const follower = nodes.find(({ id }) => id !== leaderId)!
 const listen = `127.0.0.1:${clientPort}`
-const notice$ = serveClients(leader, { ...link, listen, ...serveCoordination(leader) }).pipe(
-  share(),
-)
+const notice$ = serveClients(leader, {
+  allow: ALLOW_ALL,
+  ...link,
+  listen,
+  ...serveCoordination(leader),
+}).pipe(share())
 notice$.subscribe()
 await firstValueFrom(notice$)
 const client = connect({ ...link, servers: [listen], strict: false })

@@ -18,6 +18,7 @@ import { freePorts } from '../../../tools/rig/ports.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { record } from './world.ts'
 import { raft } from '../../support/standIn.ts'
+import { ALLOW_ALL } from '../../support/allowAll.ts'
 
 const counter = { initial: 0, apply: (sum: number, by: number) => [sum + by, sum + by] as const }
 const machine = combine({ counter, ...coordination })
@@ -30,6 +31,7 @@ async function setUp(hasWatch = true, address?: string, more = {}) {
   running.add(node.connect())
   const serve = () =>
     serveClients(node, {
+      allow: ALLOW_ALL,
       cluster: 'shop',
       listen,
       ...(hasWatch && serveCoordination(node)),
@@ -132,7 +134,7 @@ describe('clients of rxraft/client', () => {
       const node = raft({ id, members, machine, scheduler, ...adapters })
       running.add(node.connect())
       const options = { cluster: 'shop', listen: servers[i]!, ...serveCoordination(node) }
-      running.add(serveClients(node, options).subscribe())
+      running.add(serveClients(node, { allow: ALLOW_ALL, ...options }).subscribe())
     }
     const warn = vi.spyOn(console, 'warn').mockReturnValue()
     const client = connect({ cluster: 'shop', servers, machine })
@@ -149,6 +151,7 @@ describe('clients of rxraft/client', () => {
     let watches = 0
     const { watch } = serveCoordination(node)
     const counting = serveClients(node, {
+      allow: ALLOW_ALL,
       cluster: 'shop',
       listen: servers[0]!,
       watch: (what) => (watches++, watch(what)),

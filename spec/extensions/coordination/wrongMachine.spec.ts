@@ -7,6 +7,7 @@ import { sqlite } from 'rxraft/machine/sqlite'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { freePorts } from '../../../tools/rig/ports.ts'
 import { temporaryPath } from '../../adapters/machine/support.ts'
+import { ALLOW_ALL } from '../../support/allowAll.ts'
 
 type AnyMachine =
   | Machine<unknown, unknown, unknown, unknown, unknown>
@@ -43,6 +44,7 @@ const CALLS: ((shop: Coordinator) => Promise<unknown>)[] = [
 async function clientOf(node: AnyNode) {
   const listen = `127.0.0.1:${(await freePorts(1))[0]}`
   const serving = serveClients(node, {
+    allow: ALLOW_ALL,
     cluster: 'shop',
     listen,
     ...serveCoordination(node),

@@ -115,8 +115,8 @@ describe('the option webSockets', () => {
     ['among the providers', Pages, []],
     ['the default scope', Pages, [Pages, scoped]],
     ['createWebSocketOptions()', Logins, [Logins]],
-    ['webSockets.allow', { cluster: 'shop' }, []],
-    ['webSockets.allow', true, []],
+    ['allow is undefined', { cluster: 'shop' }, []],
+    ['cluster is undefined', true, []],
     ["the application's HTTP server", { ...OPEN, listen: '127.0.0.1:0' }, []],
     ['path is "clients"', { ...OPEN, path: 'clients' }, []],
   ])('fails the start if it is wrong: %s', async (message, webSockets, providers) => {

@@ -13,6 +13,7 @@ import { commitsFrom, propose } from '../../../operators/index.ts'
 import { releasedCommands } from './released.ts'
 import { anything } from './values.ts'
 import { removeDirectory } from '../../support/removeDirectory.ts'
+import { ALLOW_ALL } from '../../support/allowAll.ts'
 
 /** Keeps what it is given, and gives it back. */
 const keeper: Machine<readonly unknown[], unknown, unknown, 'all', readonly unknown[]> = {
@@ -109,7 +110,11 @@ it('any value is the same on each server, after restarts, in snapshots and for c
 /** A client of this server alone. */
 async function served(node: Started['nodes'][number]) {
   let address = ''
-  const notices$ = serveClients(node, { cluster: 'values', listen: '127.0.0.1:0' })
+  const notices$ = serveClients(node, {
+    allow: ALLOW_ALL,
+    cluster: 'values',
+    listen: '127.0.0.1:0',
+  })
   await new Promise<void>((listening) => {
     const subscription = notices$.subscribe(({ code, message }) => {
       if (code !== 'listening') return

@@ -11,6 +11,7 @@ import { freePorts } from '../../../tools/rig/ports.ts'
 import { temporaryPath } from '../../adapters/machine/support.ts'
 import { typeErrors } from '../../docs/run.ts'
 import { bank } from './bank.ts'
+import { ALLOW_ALL } from '../../support/allowAll.ts'
 
 type AnyMachine = SqliteMachine<unknown, unknown, unknown, unknown>
 
@@ -60,7 +61,7 @@ it('the server checks the commands of a client, and the later ones go on', async
   const node = raft({ id: 'a', machine: bank, ...QUICK })
   node.connect()
   onTestFinished(() => node.stop())
-  serveClients(node, { cluster: 'bank', listen: address }).subscribe()
+  serveClients(node, { allow: ALLOW_ALL, cluster: 'bank', listen: address }).subscribe()
   const client = connect({ servers: [address], cluster: 'bank', machine: bank, timeout: Infinity })
   onTestFinished(() => client.close())
   const refund = (euros: string) => client.apply({ type: 'refund', to: 'ada', euros })

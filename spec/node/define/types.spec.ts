@@ -196,7 +196,7 @@ compiles('what takes a node takes that of a defined machine', async () => {
   const node = await replica({ machine: bank, directory: '' })
   admin(node, {})
   void metrics(node)
-  void serveClients(node, { cluster: '', listen: '' })
+  void serveClients(node, { cluster: '', listen: '', allow: {} })
   void whileLeader(node, () => of(1))
   void commitsFrom(node, 1)
   expectTypeOf(of(deposit).pipe(propose(node))).toEqualTypeOf<Observable<'booked'>>()

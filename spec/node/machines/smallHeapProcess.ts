@@ -16,6 +16,7 @@ import { serveClients } from 'rxraft/client/server'
 import { sqlite } from 'rxraft/machine/sqlite'
 import { commitsFrom } from 'rxraft/operators'
 import { memory } from 'rxraft/storage/memory'
+import { ALLOW_ALL } from '../../support/allowAll.ts'
 
 const [directory, port, only] = (isMainThread ? process.argv.slice(2) : workerData) as string[]
 const MANY = 12
@@ -57,7 +58,7 @@ const options = { id: 'a', machine, storage, log: false, proposeTimeout: 120_000
 const node = raft(options)
 const running = node.connect()
 const listen = `127.0.0.1:${port}`
-serveClients(node, { cluster: 'spec', listen }).subscribe()
+serveClients(node, { allow: ALLOW_ALL, cluster: 'spec', listen }).subscribe()
 const client = connect({ servers: [listen], cluster: 'spec', machine, timeout: 120_000 })
 await node.ready()
 

@@ -14,6 +14,7 @@ import { freePort } from '../../../tools/rig/ports.ts'
 import { libraryOf } from '../../../tools/rig/released.ts'
 import { pretendHeap } from '../../support/pretendedHeap.ts'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
+import { ALLOW_ALL } from '../../support/allowAll.ts'
 
 type Node = RaftNode<unknown, unknown, unknown, unknown>
 
@@ -207,7 +208,7 @@ describe('a server whose heap fills', () => {
   it('tells a client with the class and the remedy, also one of 0.9', async () => {
     const { node, fill } = await server()
     const listen = `127.0.0.1:${await freePort()}`
-    const serving = serveClients(node, { listen, cluster: 'shop' }).subscribe()
+    const serving = serveClients(node, { allow: ALLOW_ALL, listen, cluster: 'shop' }).subscribe()
     onTestFinished(() => serving.unsubscribe())
     await fill()
     const old = await libraryOf()

@@ -9,6 +9,7 @@ import { pass, resetClock, within } from './clock.ts'
 import { Cluster, TIMEOUT, type Node, type Replica, type Setup } from './cluster.ts'
 import { expectIo } from './io.ts'
 import { put, reducerMachine } from './machines.ts'
+import { ALLOW_ALL } from '../../support/allowAll.ts'
 
 /** What the application holds. */
 export type Host = 'node' | 'replica' | 'client'
@@ -124,7 +125,7 @@ export class World {
   async #startClient(): Promise<void> {
     const listen = `127.0.0.1:${await freePort()}`
     const options = { cluster: 'sweep', listen, ...serveCoordination(this.node) }
-    this.#serving = serveClients(this.node, options).subscribe()
+    this.#serving = serveClients(this.node, { allow: ALLOW_ALL, ...options }).subscribe()
     await pass(1)
     this.client = connectTo(listen, this.setup)
   }

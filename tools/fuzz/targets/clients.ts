@@ -102,7 +102,9 @@ function startApplication(running: Subscription): Server {
   const machine = combine({ echo, ...coordination }, { main: 'echo' })
   const node = raft({ ...ALONE, machine })
   running.add(node.connect())
-  return [node, serveCoordination(node)] as unknown as Server
+  const yes = () => true
+  const allow = { command: yes, query: yes, commits: yes, watch: yes }
+  return [node, { allow, ...serveCoordination(node) }] as unknown as Server
 }
 
 function startStore(running: Subscription): Server {

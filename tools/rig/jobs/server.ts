@@ -20,6 +20,7 @@ serveClients(node, {
   listen: clients[id]!,
   addressOf: (id) => clients[id],
   watch,
+  allow: { command: () => true, query: () => true, watch: () => true },
 }).subscribe()
 
 // Node writes CPU profiles only on an orderly exit.

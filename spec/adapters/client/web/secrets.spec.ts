@@ -64,7 +64,7 @@ const KINDS: Record<GuardedType, Kind> = {
     ask: (page, _, __, from) => [page.commits(from)],
   },
   watch: {
-    waits: ['sent', 'answered'],
+    waits: ['sent', 'answered', 'recheck'],
     ask: (page, sent, place) => [page.watch({ ...sent, place })],
   },
 }
@@ -117,6 +117,7 @@ const CASES = (['node', 'handle'] as const)
 
 interface Request {
   readonly kind: GuardedType
+  readonly at: number
   point: Point
 }
 
@@ -142,7 +143,7 @@ class Visitors {
 
   /** Returns a function that says whether each request has shown the user their own secret. */
   ask(kind: GuardedType, user: User, page: Page, place: string): () => boolean {
-    const request: Request = { kind, point: 'sent' }
+    const request: Request = { kind, at: this.site.clock.now(), point: 'sent' }
     const sent = { ticket: this.requests.push(request) - 1, user: otherThan(user) }
     const unserved = new Set(KINDS[kind].ask(page, sent, place, this.from))
     for (const answers$ of unserved) {
@@ -161,12 +162,15 @@ class Visitors {
     return () => unserved.size === 0
   }
 
-  /** The check of `commits` gets no value, and so no ticket. */
+  /** The check of `commits` gets no value, and so no ticket. None begins before its request has arrived. */
   readonly onCheck = (ticket: number | undefined, isRunning: boolean): void => {
     const before = isRunning ? 'sent' : 'check'
+    const arrived = this.site.clock.now() - this.site.speed.roundTrip / 2
     const request =
       ticket === undefined
-        ? this.requests.find(({ kind, point }) => kind === 'commits' && point === before)
+        ? this.requests.find(
+            ({ kind, at, point }) => kind === 'commits' && point === before && at < arrived,
+          )
         : this.requests[ticket]
     if (request === undefined) return
     const hasAnswer = request.point === 'answered' || request.point === 'recheck'

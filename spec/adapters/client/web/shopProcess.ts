@@ -8,6 +8,7 @@ import { serveCoordination } from 'rxraft/coordination'
 import { replica } from 'rxraft/replica'
 import { startNode } from '../../../../tools/rig/child.ts'
 import { shop } from './shop.ts'
+import { ALLOW_ALL } from '../../../support/allowAll.ts'
 
 export interface Place {
   readonly index: number
@@ -53,7 +54,7 @@ async function serve({ index, port, options }: Place): Promise<void> {
     socket.on('close', () => report({ index, connections: --connections }))
   })
   const { watch } = serveCoordination(node)
-  serveWebSockets(node, { cluster: 'shop', server, watch }).subscribe()
+  serveWebSockets(node, { allow: ALLOW_ALL, cluster: 'shop', server, watch }).subscribe()
   await node.ready()
   // With `sameHost`, the first process is ready as the only voter.
   await node.resize(3)

@@ -16,6 +16,7 @@ import { handleOf } from '../../../extensions/thread/inProcess.ts'
 import { raft } from '../../../support/standIn.ts'
 import { shop } from './shop.ts'
 import { FAST, Lane, socketTo } from './virtualLink.ts'
+import { ALLOW_ALL } from '../../../support/allowAll.ts'
 
 export const IDS = ['a', 'b', 'c']
 
@@ -158,7 +159,11 @@ export class VirtualSite {
     const served = hasHandles ? (handleOf(node).node as unknown as typeof node) : node
     const { watch } = serveCoordination(served)
     const options = { cluster: 'shop', server: http, WebSocketServer, watch, scheduler: this.clock }
-    const serving = serveWebSockets(served, { ...options, ...this.options }).subscribe()
+    const serving = serveWebSockets(served, {
+      allow: ALLOW_ALL,
+      ...options,
+      ...this.options,
+    }).subscribe()
     const connected = node.connect()
     const kill = () => [serving, connected].forEach((it) => it.unsubscribe())
     this.running.set(id, { node, http, kill })

@@ -30,13 +30,29 @@ const refusals = await Promise.all(
   [
     () => tcp({ id: 'a', cluster, listen, peers: {}, secret }),
     () => replica({ machine, directory: 'refused', discover: [listen], secret }),
-    () => serveClients(node, { cluster, listen, secret }),
+    () =>
+      serveClients(node, {
+        allow: { command: () => true, query: () => true },
+        cluster,
+        listen,
+        secret,
+      }),
     () => connect({ cluster, servers: [listen], secret }),
   ].map(outcomeOf),
 )
 
-serveClients(node, { cluster, listen, tls: own }).subscribe()
-serveWebSockets(node, { cluster, listen: web, secret }).subscribe()
+serveClients(node, {
+  allow: { command: () => true, query: () => true },
+  cluster,
+  listen,
+  tls: own,
+}).subscribe()
+serveWebSockets(node, {
+  allow: { command: () => true, query: () => true },
+  cluster,
+  listen: web,
+  secret,
+}).subscribe()
 const results = [await addOne({ servers: [`ws://${web}/clients`], secret })]
 for (const tls of clients) results.push(await outcomeOf(() => addOne({ servers: [listen], tls })))
 

@@ -18,7 +18,12 @@ const echo = (socket) => socket.on('message', (data) => socket.send(String(data)
 server.on('upgrade', (request, socket, head) => {
   if (request.url === '/chat') setImmediate(() => chat.handleUpgrade(request, socket, head, echo))
 })
-serveWebSockets(node, { cluster: 'shop', server, WebSocketServer }).subscribe()
+serveWebSockets(node, {
+  allow: { command: () => true, query: () => true },
+  cluster: 'shop',
+  server,
+  WebSocketServer,
+}).subscribe()
 const result = await connect({ cluster: 'shop', servers: [`${url}/clients`], WebSocket }).apply(1)
 
 const timeouts = []

@@ -9,8 +9,8 @@ import { NO_BYTES, type GuardedRequest } from './requestTable.ts'
 /** `changed`: the check has passed a query that a handler may tell from the one before. */
 export type Recheck = 'same' | 'changed' | NonNullable<Refusal>
 
-/** The query of a live query, whose check runs again before each answer. It takes only what has passed. */
-export class CheckedQuery {
+/** The query or topic of a stream, whose check runs again before each batch. It takes only what has passed. */
+export class CheckedStream {
   readonly #request: GuardedRequest
   readonly #isWritable: boolean
   #query: FixedQuery<unknown>
@@ -48,7 +48,7 @@ export class CheckedQuery {
       this.#query = next
       return 'changed'
     } catch {
-      return new InvalidRequest('the check of the server has left a query that cannot be read')
+      return new InvalidRequest('the check of the server has left a value that cannot be read')
     }
   }
 }
