@@ -9,6 +9,7 @@ import { createServer } from 'node:http'
 import { fromEvent, merge, take } from 'rxjs'
 import { raft } from 'rxraft'
 import { serveWebSockets } from 'rxraft/client/websocket'
+import { memory } from 'rxraft/storage/memory'
 
 const counter = {
   initial: 0,
@@ -51,7 +52,7 @@ const server = createServer(({ url }, response) => {
   response.end(isScript ? outputFiles[0]!.text : page)
 }).listen(7821, '127.0.0.1')
 
-const node = raft({ id: 'a', machine: counter })
+const node = raft({ id: 'a', machine: counter, storage: memory() })
 const serving = serveWebSockets(node, {
   cluster: 'page',
   server,

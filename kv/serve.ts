@@ -97,7 +97,7 @@ export function serve(options: ServeOptions): Observable<ServerLine> {
 export function checkOptions(options: ServeOptions): void {
   if (options.replica !== undefined) checkReplica(options, options.replica)
   const node = options.replica
-    ? raft({ ...engineOptions(options), id: 'a' })
+    ? raft({ ...engineOptions(options), id: 'a', storage: () => NEVER })
     : fixedNode(options, options.members)
   const security = createHttpSecurity(options, () => undefined)
   void archiveStore(node, options)

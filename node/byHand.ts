@@ -1,3 +1,4 @@
+import { NEVER } from 'rxjs'
 import { needsElectionTimer } from '../lib/protocol/election.ts'
 import type { Event } from '../lib/protocol/events.ts'
 import { isOutranked } from '../lib/protocol/members.ts'
@@ -5,7 +6,6 @@ import { initialState as stateOf, quorumContact, type State } from '../lib/proto
 import { reduce as reduceEvents } from '../lib/protocol/step.ts'
 import type { Step } from '../lib/protocol/turn.ts'
 import type { Millis } from '../lib/protocol/types.ts'
-import { noStorage, noTransport } from '../lib/options/noAdapters.ts'
 import type { CoreOptions } from '../lib/options/options.ts'
 import { resolveSettings } from '../lib/options/settings.ts'
 import { fnv1a } from '../lib/protocol/support/fnv1a.ts'
@@ -14,8 +14,8 @@ import { checkNames } from '../lib/options/names.ts'
 /** Stands in for the options that only the engine reads. */
 const NO_ENGINE = {
   machine: { initial: 0, apply: () => [0, 0] as const },
-  storage: noStorage,
-  transport: noTransport,
+  storage: () => NEVER,
+  transport: () => NEVER,
   heartbeat: 1,
 }
 

@@ -91,7 +91,7 @@ const checkOptions = check.fields({
  * `coordination`, or a client of its cluster. It needs no closing. Throws `ConfigError`.
  *
  * ```ts
- * const shop = coordinate(raft({ id: 'a', machine: combine(coordination) }))
+ * const shop = coordinate(raft({ id: 'a', machine: combine(coordination), storage }))
  * ```
  */
 export function coordinate(

@@ -1,5 +1,6 @@
 import { ConfigError, type ConsumeOptions } from 'rxraft'
 import type { RunOptions, ScheduleOptions, WorkOptions } from 'rxraft/coordination'
+import { checkConsumerStart } from 'rxraft/internal'
 
 /** Options of `@Schedule`: those of `schedule()`, such as `timeZone`, and those of its `run`, such as `attempts`. */
 export type ScheduledOptions = ScheduleOptions & RunOptions
@@ -82,5 +83,8 @@ export const Worker = (queue: string, options: WorkOptions = {}): MethodDecorato
   mark({ kind: 'Worker', name: queue, options })
 
 /** Calls the method on the leader with each commit, in order and at least once, as `node.consume` does. */
-export const Consumer = (name: string, options: ConsumerOptions = {}): MethodDecorator =>
-  mark({ kind: 'Consumer', name, options })
+export function Consumer(name: string, options: ConsumerOptions): MethodDecorator {
+  const decorator = mark({ kind: 'Consumer', name, options: options ?? {} })
+  checkConsumerStart(options?.after)
+  return decorator
+}

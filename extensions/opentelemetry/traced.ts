@@ -18,7 +18,7 @@ interface Calls extends Pick<RaftNode<unknown, unknown, unknown, unknown>, 'appl
  * quorum and the machine. Throws `ConfigError` unless it gets a node.
  *
  * ```ts
- * const node = traced(raft({ id: 'a', machine }))
+ * const node = traced(raft({ id: 'a', machine, storage }))
  * ```
  */
 export function traced<N extends TraceableNode>(node: N, options: TracingOptions = {}): N {

@@ -71,7 +71,7 @@ export interface TypedCalls<S, C extends Call, Q extends Call> extends HasCalls<
   consume(
     name: string,
     handle: (commit: FollowedCommit<C['logged']>) => unknown,
-    options?: ConsumeOptions,
+    options: ConsumeOptions,
   ): Observable<FollowedCommit<C['logged']>>
   /**
    * Proposes a command and emits how far it has come: see {@link RaftNode.propose}. Cold.

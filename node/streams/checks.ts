@@ -9,15 +9,23 @@ export function checkFollow(options: FollowOptions): void {
   if (!isIndex(after)) throw new ConfigError('after', after, 'a whole number from 0 on')
 }
 
-export function checkConsume(handle: unknown, options: ConsumeOptions): void {
+export function checkConsume(handle: unknown, options: Partial<ConsumeOptions> = {}): void {
   if (typeof handle !== 'function')
     throw new ConfigError('handle', handle, 'a function of a commit')
   checkKeys('consume', options, ['after', 'includeFailed', 'results', 'retryDelay'])
-  const { after = 0, retryDelay = 1 } = options
-  if (after !== 'now' && !isIndex(after))
-    throw new ConfigError('after', after, "'now', or a whole number from 0 on")
+  const { after, retryDelay = 1 } = options
+  checkConsumerStart(after)
   if (!Number.isFinite(retryDelay) || retryDelay <= 0)
     throw new ConfigError('retryDelay', retryDelay, 'ms, more than 0')
+}
+
+export function checkConsumerStart(after: unknown): void {
+  if (after !== 'now' && !isIndex(after))
+    throw new ConfigError(
+      'after',
+      after,
+      "where a new consumer begins: write `{ after: 'now' }` for new commands only, or `{ after: 0 }` for the whole history too. A consumer that has run before goes on where it was",
+    )
 }
 
 export function checkConsumerName(name: unknown): void {

@@ -5,13 +5,14 @@ import { isQuorum, reachedByQuorum } from '../../lib/protocol/quorum.ts'
 import { raft } from '../../node/raft.ts'
 import { Server, configOf } from '../lib/protocol/harness/server.ts'
 import { cluster } from '../../extensions/testing/cluster.ts'
+import { memory } from 'rxraft/storage/memory'
 
 const machine = { initial: 0, apply: (n: number) => [n, n] as const }
 
 describe('a cluster without voters', () => {
   it('an empty list of voters is refused before the start, except for a server that joins [F38]', () => {
-    expect(() => raft({ id: 'a', machine, members: [] })).toThrow(ConfigError)
-    expect(() => raft({ id: 'a', machine, members: [] })).toThrow(
+    expect(() => raft({ id: 'a', machine, members: [], storage: memory() })).toThrow(ConfigError)
+    expect(() => raft({ id: 'a', machine, members: [], storage: memory() })).toThrow(
       /because this server joins a cluster/,
     )
     expect(() => cluster({ ids: [], machine })).toThrow(/^ids is \[\]/)

@@ -1,5 +1,6 @@
 import { EventEmitter } from 'node:events'
 import { raft } from 'rxraft'
+import { memory } from 'rxraft/storage/memory'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { stopAll, whatToTry, type DemoServer } from '../../kv/cli/serve/demo.ts'
 import { stopSignal$ } from '../../cli/signals.ts'
@@ -15,7 +16,8 @@ const machine = { initial: 0, apply: (n: number) => [n, n] as const }
 
 const LISTENERS = {
   'the program': () => stopSignal$.subscribe(),
-  handleSignals: () => raft({ id: 'a', machine, handleSignals: true, log: false }).connect(),
+  handleSignals: () =>
+    raft({ id: 'a', machine, handleSignals: true, log: false, storage: memory() }).connect(),
 }
 
 it.each([

@@ -81,7 +81,9 @@ export function open(directory: string, upgrades: readonly number[] = [1]) {
       repeated: await payOnce(request),
     }
     const booked: unknown[] = []
-    own.consume('books', ({ result }) => void booked.push(result), { results: true }).subscribe()
+    own
+      .consume('books', ({ result }) => void booked.push(result), { after: 0, results: true })
+      .subscribe()
     await eventually(() => booked.includes(stored.sum))
     return { ...stored, booked }
   }

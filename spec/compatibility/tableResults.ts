@@ -26,7 +26,7 @@ export function start(series: Series, place: Place) {
   node.connect()
   type Session = Awaited<ReturnType<typeof node.promises.session>>
   const results$ = node
-    .consume('mailer', () => {}, { results: true })
+    .consume('mailer', () => {}, { after: 0, results: true })
     .pipe(map(({ result }) => result))
   const leads = () => firstValueFrom(node.role$.pipe(filter(({ role }) => role === 'leader')))
   return {

@@ -4,6 +4,7 @@ import { pathToFileURL } from 'node:url'
 import { defineMachine, raft } from 'rxraft'
 import { archive, folder, type Stored } from 'rxraft/archive'
 import { replica } from 'rxraft/replica'
+import { memory } from 'rxraft/storage/memory'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { eventually } from '../../tools/rig/eventually.ts'
 import { connected } from '../extensions/admin/support.ts'
@@ -44,7 +45,7 @@ it("the manual's script gets deleted rows back, and keeps a later write", async 
     },
     queries: { orders: (orders) => orders },
   })
-  const [root, client] = [newDirectory(), raft({ id: 'a', machine, log: false })]
+  const [root, client] = [newDirectory(), raft({ id: 'a', machine, log: false, storage: memory() })]
   const target = { ...folder(root), logEvery: 10 }
   connected(client as never)
   await client.apply({ type: 'add', order: 'first' })

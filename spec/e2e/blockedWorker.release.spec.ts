@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { combine, raft } from 'rxraft'
 import { serveClients } from 'rxraft/client/server'
 import { coordinate, coordination, serveCoordination } from 'rxraft/coordination'
+import { memory } from 'rxraft/storage/memory'
 import { expect, it, onTestFinished } from 'vitest'
 import { freePorts } from '../../tools/rig/ports.ts'
 import { folderWith, remove, start } from '../docs/run.ts'
@@ -23,7 +24,7 @@ coordinate(client, { sessionTimeout: 100 })
 it('a worker that blocks beyond its session loses the job, finishes it later, and ends by itself', async () => {
   const [port] = await freePorts(1)
   const listen = `127.0.0.1:${port}`
-  const node = raft({ id: 'a', machine: combine(coordination) })
+  const node = raft({ id: 'a', machine: combine(coordination), storage: memory() })
   const running = node.connect()
   serveClients(node, {
     allow: ALLOW_ALL,

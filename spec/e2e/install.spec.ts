@@ -206,9 +206,10 @@ describe('the packed package', () => {
 
 const TRACED = `
 import { raft } from 'rxraft'
+import { memory } from 'rxraft/storage/memory'
 import { jobTracer, traced } from 'rxraft/opentelemetry'
 export const tracer = jobTracer()
-export const node = traced(raft({ id: 'a', machine: { initial: 0, apply: (n = 0) => [n + 1, n + 1] } }))
+export const node = traced(raft({ id: 'a', storage: memory(), machine: { initial: 0, apply: (n = 0) => [n + 1, n + 1] } }))
 node.connect()
 console.log(await node.apply(null))
 await node.stop()
@@ -218,11 +219,12 @@ await node.stop()
 const BOTH = `
 import { createRequire } from 'node:module'
 import { NotLeader, raft } from 'rxraft'
+import { memory } from 'rxraft/storage/memory'
 import { propose } from 'rxraft/operators'
 import { lastValueFrom, of } from 'rxjs'
 const require = createRequire(import.meta.url)
 for (const [kind, operator] of [['import', propose], ['require', require('rxraft/operators').propose]]) {
-  const node = raft({ id: 'a', machine: { initial: 0, apply: (n, by) => [n + by, n + by] } })
+  const node = raft({ id: 'a', storage: memory(), machine: { initial: 0, apply: (n, by) => [n + by, n + by] } })
   const running = node.connect()
   console.log(kind, await lastValueFrom(of(1, 2, 3).pipe(operator(node))))
   running.unsubscribe()
@@ -261,10 +263,11 @@ const SQLITE = {
   'sqlite.js': `
 import { createRequire } from 'node:module'
 import { raft } from 'rxraft'
+import { memory } from 'rxraft/storage/memory'
 import { sqlite } from 'rxraft/machine/sqlite'
 const required = createRequire(import.meta.url)('rxraft/machine/sqlite').sqlite
 for (const [create, module] of [[sqlite, 'sum.js'], [required, 'sum.cjs']]) {
-  const node = raft({ id: 'a', machine: create(new URL(module, import.meta.url)), log: false })
+  const node = raft({ id: 'a', storage: memory(), machine: create(new URL(module, import.meta.url)), log: false })
   const running = node.connect()
   console.log(await node.apply(2))
   running.unsubscribe()
@@ -273,6 +276,7 @@ for (const [create, module] of [[sqlite, 'sum.js'], [required, 'sum.cjs']]) {
 
 const TYPES = `
 import { combine, defineMachine, raft, type RaftNode } from 'rxraft'
+import { memory } from 'rxraft/storage/memory'
 import { coordinate, coordination } from 'rxraft/coordination'
 import { propose } from 'rxraft/operators'
 import { file } from 'rxraft/storage/file'
@@ -289,9 +293,9 @@ node.propose('one')
 export const all = [propose(node), file, tcp, connect, serveClients, cluster]
 export const machine = combine(coordination)
 export class Service {
-  readonly node = raft({ id: 'a', machine })
+  readonly node = raft({ id: 'a', storage: memory(), machine })
   readonly mail = coordinate(this.node).queue<string>('mail')
 }
 const app = defineMachine({ initial: 0, commands: { add: (n, { by }: { by: number }) => [n + by, n] } })
-export const { promises } = raft({ id: 'a', machine: combine({ app, ...coordination }, { main: 'app' }) })
+export const { promises } = raft({ id: 'a', storage: memory(), machine: combine({ app, ...coordination }, { main: 'app' }) })
 `

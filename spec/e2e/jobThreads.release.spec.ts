@@ -20,9 +20,10 @@ export default function resize({ value, progress }) {
 const PROGRAM = `
 import { firstValueFrom, filter } from 'rxjs'
 import { combine, raft } from 'rxraft'
+import { memory } from 'rxraft/storage/memory'
 import { coordinate, coordination } from 'rxraft/coordination'
 
-const node = raft({ id: 'a', machine: combine(coordination) })
+const node = raft({ id: 'a', storage: memory(), machine: combine(coordination) })
 const running = node.connect()
 const queue = coordinate(node, { grace: 3_600_000 }).queue('q')
 const spinning = await queue.add('spin')

@@ -1,6 +1,7 @@
 // Programs that newcomers write, each with what the compiler must say about it.
 
 export const MISTAKES_BEGIN = `import { defineMachine, defineUpgrade, raft } from 'rxraft'
+import { memory } from 'rxraft/storage/memory'
 import { coordination } from 'rxraft/coordination'
 import { replica } from 'rxraft/replica'
 import { cluster } from 'rxraft/testing'
@@ -19,14 +20,14 @@ export const MISTAKES: readonly (readonly [code: string, error: RegExp])[] = [
     PAIR,
   ],
   [
-    "raft({ id: 'a', machine: { initial: 0, apply: (n: number) => n } })",
+    "raft({ id: 'a', storage: memory(), machine: { initial: 0, apply: (n: number) => n } })",
     /\[state: number, result/,
   ],
   [
     'defineMachine({ initial: { at: 0 }, commands: { touch: (_s, _c, { now }) => [{ at: now }, 1] } })',
     CLOCK,
   ],
-  ["raft({ id: 'a', machine: coordination })", COMBINE],
+  ["raft({ id: 'a', storage: memory(), machine: coordination })", COMBINE],
   ["replica({ directory: 'data', machine: coordination })", COMBINE],
   ['cluster(3, { machine: coordination })', COMBINE],
 ]

@@ -63,7 +63,8 @@ it.each(['during', 'just after'])(
     const source = `
     import { setTimeout } from 'node:timers/promises'
     import { raft, verifyBackup } from 'rxraft'
-    const node = raft({ id: 'a', machine: { initial: 0, apply: (n) => [n, n] }, handleSignals: true })
+    import { memory } from 'rxraft/storage/memory'
+    const node = raft({ id: 'a', storage: memory(), machine: { initial: 0, apply: (n) => [n, n] }, handleSignals: true })
     node.connect()
     const stopping = new Promise((resolve) => node.onStop(resolve))
     const keepAlive = setInterval(() => {}, 1000)

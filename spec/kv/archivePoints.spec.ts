@@ -5,6 +5,7 @@ import { defineMachine, raft } from 'rxraft'
 import { archive, folder, type Stored } from 'rxraft/archive'
 import { replica } from 'rxraft/replica'
 import { file } from 'rxraft/storage/file'
+import { memory } from 'rxraft/storage/memory'
 import { describe, expect, it } from 'vitest'
 import { startNode } from '../../tools/rig/child.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
@@ -23,7 +24,7 @@ const MODULE = 'spec/kv/archiveMachine.ts'
 /** An application that has added 1, 13, which fails, 2 and 3, each in a segment of its own. */
 async function application() {
   const target = { ...folder(newDirectory()), logEvery: 10 }
-  const node = raft({ id: 'a', machine, log: false })
+  const node = raft({ id: 'a', machine, log: false, storage: memory() })
   connected(node as never)
   const stored: Stored[] = []
   duringTest(archive(node, target), (it) => stored.push(it))

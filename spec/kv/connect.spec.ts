@@ -1,6 +1,7 @@
 import { firstValueFrom, take, toArray } from 'rxjs'
 import { connect as connectTo } from 'rxraft/client'
 import { serveClients } from 'rxraft/client/server'
+import { memory } from 'rxraft/storage/memory'
 import { expect, it, onTestFinished } from 'vitest'
 import { raft } from '../../node/main.ts'
 import { clientService } from '../../kv/clients/clientService.ts'
@@ -12,7 +13,13 @@ import { eventually } from '../../tools/rig/eventually.ts'
 
 /** Starts a store of one server with a port for clients. */
 async function open(limits = {}) {
-  const node = raft({ id: 'a', machine: store, heartbeat: 5, electionTimeout: [10, 20] })
+  const node = raft({
+    id: 'a',
+    machine: store,
+    heartbeat: 5,
+    electionTimeout: [10, 20],
+    storage: memory(),
+  })
   const history = new ChangeBuffer(node, limits)
   let address: string | undefined
   const serving = serveClients(node, {

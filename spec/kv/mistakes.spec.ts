@@ -356,21 +356,29 @@ describe('mistakes in a program', () => {
   const startedAgain = () =>
     new Promise((_, reject) => {
       const log = ({ message }: Notice) => reject(new Error(message))
-      const node = raft({ id: 'a', machine, log })
+      const node = raft({ id: 'a', machine, log, storage: memory() })
       node.connect().unsubscribe()
       node.connect()
     })
   const peers = { b: '127.0.0.1:7002' }
 
   const mistakes: Mistakes<() => unknown> = [
-    ['connect() is forgotten', () => raft({ id: 'a', machine }).apply(1), 'connect()'],
+    [
+      'connect() is forgotten',
+      () => raft({ id: 'a', machine, storage: memory() }).apply(1),
+      'connect()',
+    ],
     ['a stopped node is started', startedAgain, 'create another one with raft()'],
     [
       'an id is no member',
-      () => raft({ id: 'z', machine, members: ['a', 'b', 'c'] }),
+      () => raft({ id: 'z', machine, members: ['a', 'b', 'c'], storage: memory() }),
       'with this node\'s id "z" among them',
     ],
-    ['a member is named twice', () => raft({ id: 'a', machine, members: ['a', 'a'] }), 'members'],
+    [
+      'a member is named twice',
+      () => raft({ id: 'a', machine, members: ['a', 'a'], storage: memory() }),
+      'members',
+    ],
     [
       'a port is open to all',
       () => tcp({ id: 'a', cluster: 'x', listen: '0.0.0.0:1', peers }),

@@ -113,7 +113,14 @@ export async function start(
   } = {},
 ): Promise<Running> {
   const { limits, service, port, elapsed, isForwarding = false, ca, ...rest } = options
-  const node = raft({ id: 'a', machine: store, addresses: places, ...quick, ...rest })
+  const node = raft({
+    id: 'a',
+    machine: store,
+    addresses: places,
+    storage: memory(),
+    ...quick,
+    ...rest,
+  })
   const history = new ChangeBuffer(node, limits)
   const clock = new LogClock(node, elapsed)
   const cluster = 'rxraft'

@@ -16,6 +16,7 @@ import { metrics } from 'rxraft/metrics'
 import { propose, query } from 'rxraft/operators'
 import { replica } from 'rxraft/replica'
 import { file } from 'rxraft/storage/file'
+import { memory } from 'rxraft/storage/memory'
 import { Table } from 'rxraft/table'
 import { cluster } from 'rxraft/testing'
 import { startThread } from 'rxraft/thread'
@@ -35,8 +36,8 @@ const servers = ['127.0.0.1:1']
 const pem = { ca: '', cert: '', key: '' }
 const target = folder('data/unused')
 
-const node = raft({ id: 'a', machine })
-const jobNode = raft({ id: 'a', machine: combine(coordination) })
+const node = raft({ id: 'a', machine, storage: memory() })
+const jobNode = raft({ id: 'a', machine: combine(coordination), storage: memory() })
 for (const it of [node, jobNode]) it.connect()
 const coordinator = coordinate(jobNode)
 const queue = coordinator.queue('mails')
@@ -44,10 +45,10 @@ afterAll(() => Promise.all([node.stop(), jobNode.stop()]))
 
 /** Each gets the options to add. A refused call opens no file and no socket. */
 const CALLS = {
-  raft: (more) => raft({ id: 'a', machine, ...more }),
-  raft$: (more) => raft$({ id: 'a', machine, ...more }),
+  raft: (more) => raft({ id: 'a', machine, storage: memory(), ...more }),
+  raft$: (more) => raft$({ id: 'a', machine, storage: memory(), ...more }),
   adaptiveTimeouts: (more) =>
-    raft({ id: 'a', machine, adaptiveTimeouts: { atLeast: 100, ...more } }),
+    raft({ id: 'a', machine, adaptiveTimeouts: { atLeast: 100, ...more }, storage: memory() }),
   replica: (more) => replica({ machine, directory: 'data/unused', ...more }),
   startThread: (more) => startThread('/unused.js', more),
   initialState: (more) => initialState({ id: 'a', ...more }),
@@ -66,7 +67,7 @@ const CALLS = {
   read: (more) => node.read(null, more),
   consistency: (more) => node.read(null, { consistency: { within: 5, ...more } }),
   follow: (more) => node.follow(more),
-  consume: (more) => node.consume('mailer', () => undefined, more),
+  consume: (more) => node.consume('mailer', () => undefined, { after: 0, ...more }),
   liveQuery: (more) => node.liveQuery(null, more as never),
   select: (more) => node.select(String, more as never),
   queue: (more) => Reflect.apply(coordinator.queue, undefined, ['mails', more]) as unknown,
@@ -164,6 +165,7 @@ describe.each<[string, (context: PartContext, more: object) => unknown]>([
       id: 'a',
       log: false,
       machine: combine({ app, ...coordination }, { main: 'app' }),
+      storage: memory(),
     })
     node.connect()
     onTestFinished(() => node.stop())

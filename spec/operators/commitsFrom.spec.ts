@@ -6,6 +6,7 @@ import type { Applied, Commit, RaftNode } from '../../lib/types/node.ts'
 import { propose } from '../../operators/propose.ts'
 import { journal, marbles, three, write } from '../node/scenarios/support.ts'
 import { raft } from '../support/standIn.ts'
+import { memory } from 'rxraft/storage/memory'
 
 type Source = Pick<RaftNode<string, unknown>, 'commits$' | 'restored$' | 'history'>
 
@@ -216,7 +217,7 @@ describe('commitsFrom on a server', () => {
   })
 
   it('commitsFrom reads the log of a stopped node, and completes', async () => {
-    const node = raft({ id: 'a', machine: journal })
+    const node = raft({ id: 'a', machine: journal, storage: memory() })
     const running = node.connect()
     await lastValueFrom(propose(node)(['x', 'y']))
     running.unsubscribe()
@@ -225,7 +226,7 @@ describe('commitsFrom on a server', () => {
   })
 
   it('commitsFrom errors with an invalid index', async () => {
-    const node = raft({ id: 'a', machine: journal })
+    const node = raft({ id: 'a', machine: journal, storage: memory() })
     for (const index of [0, -1, 1.5, NaN]) {
       await expect(lastValueFrom(commitsFrom(node, index))).rejects.toBeInstanceOf(ConfigError)
     }

@@ -12,6 +12,7 @@ import { propose } from '../../operators/propose.ts'
 import { FakeNode } from './fakes.ts'
 import { marbles, uncaughtDuring } from './support.ts'
 import { raft } from '../support/standIn.ts'
+import { memory } from 'rxraft/storage/memory'
 
 type Proposer = Pick<RaftNode<string, string>, 'leader$' | 'drain$' | 'submit'>
 
@@ -154,7 +155,14 @@ describe('propose', () => {
         initial: 0,
         apply: (sum: number, by: number) => [sum + by, sum + by] as const,
       }
-      const node = raft({ id: 'a', machine, scheduler, electionTimeout: [4, 5], heartbeat: 1 })
+      const node = raft({
+        id: 'a',
+        machine,
+        scheduler,
+        electionTimeout: [4, 5],
+        heartbeat: 1,
+        storage: memory(),
+      })
       const source = hot('-(ab)-----c--|', { a: 1, b: 2, c: 3 })
       const result = '    -----(ab)-c--|'
       const running = node.connect() // Elected 4 ms later.

@@ -16,6 +16,7 @@ import type { QueryOptions, RaftNode } from '../../lib/types/node.ts'
 import { query } from '../../operators/query.ts'
 import { journal, marbles, three } from '../node/scenarios/support.ts'
 import { raft } from '../support/standIn.ts'
+import { memory } from 'rxraft/storage/memory'
 
 type Asked = Pick<RaftNode<never, never, string, string>, 'query' | 'drain$'>
 
@@ -247,7 +248,7 @@ describe('query on the servers of a cluster', () => {
       ],
     ]
     for (const [machine, error] of cases) {
-      const node = raft({ id: 'a', machine })
+      const node = raft({ id: 'a', machine, storage: memory() })
       const answer$ = node.query('all', { consistency: 'stale' })
       await expect(firstValueFrom(answer$)).rejects.toEqual(error)
     }

@@ -16,6 +16,7 @@ import {
   type ArchiveTarget,
 } from 'rxraft/archive'
 import { replica } from 'rxraft/replica'
+import { memory } from 'rxraft/storage/memory'
 import { S3mini } from 's3mini'
 import { afterAll, beforeEach, expect, it, onTestFailed, vi } from 'vitest'
 import { compile } from '../../tools/rig/bundle.ts'
@@ -160,7 +161,7 @@ it.each([
   const messages: string[] = []
   const log = ({ code, message }: { code: string; message: string }) =>
     code === 'archive-failed' && messages.push(message)
-  const node = raft({ id: 'a', machine: shop, log })
+  const node = raft({ id: 'a', machine: shop, log, storage: memory() })
   connected(node as never)
   duringTest(archive(node, s3(url, options)))
   expect(await eventually(() => messages[0], 'a failure')).toContain(advice)
@@ -184,7 +185,10 @@ it('the manual’s target for the AWS SDK stores what s3() reads, and deletes', 
   const { bucket } = (await import(pathToFileURL(path).href)) as {
     bucket: (name: string) => ArchiveTarget
   }
-  const [target, node] = [bucket('backups'), raft({ id: 'a', machine: shop, log: false })]
+  const [target, node] = [
+    bucket('backups'),
+    raft({ id: 'a', machine: shop, log: false, storage: memory() }),
+  ]
   connected(node as never)
   await node.apply('one')
   await firstValueFrom(archive(node, target).pipe(filter(({ kind }) => kind === 'backup')))

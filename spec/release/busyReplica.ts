@@ -57,10 +57,14 @@ coordinate(node)
   .work(({ value }) => tell('mailed', value), { concurrency: 16 })
   .subscribe()
 node
-  .consume('books', ({ command, index }) => {
-    tell('booked', command)
-    tell('index', index)
-  })
+  .consume(
+    'books',
+    ({ command, index }) => {
+      tell('booked', command)
+      tell('index', index)
+    },
+    { after: 0 },
+  )
   .subscribe()
 await node.ready()
 

@@ -7,6 +7,7 @@ const { describe, expect, it } = require('@jest/globals')
 const { raft } = require('rxraft')
 const { sqlite } = require('rxraft/machine/sqlite')
 const { file } = require('rxraft/storage/file')
+const { memory } = require('rxraft/storage/memory')
 const { machineLaws, storageLaws, transportLaws } = require('rxraft/testing')
 const { tcp } = require('rxraft/transport/tcp')
 
@@ -30,7 +31,7 @@ const blobs = {
 }
 
 async function using(options, use) {
-  const node = raft({ id: 'a', log: false, ...options })
+  const node = raft({ id: 'a', storage: memory(), log: false, ...options })
   const running = node.connect()
   try {
     return await use(node)

@@ -9,7 +9,9 @@ import { TestServer } from '../../extensions/testing/server.ts'
 import { VirtualClock } from '../../tools/simulator/time/virtualClock.ts'
 import { raft } from './standIn.ts'
 
-type Options<S, C, R, Q, A> = Omit<RaftOptions<S, C, R, Q, A>, 'id'>
+export type Options<S, C, R, Q, A> = Omit<RaftOptions<S, C, R, Q, A>, 'id' | 'storage'> & {
+  readonly storage?: Storage
+}
 
 /** Servers in virtual time. Unlike those of `cluster()`, each has options of its own at each start. */
 export class VirtualCluster<S, C, R, Q = never, A = never> {

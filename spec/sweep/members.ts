@@ -46,7 +46,7 @@ const storedSchedule = { args: () => ['report'], prepare: storeSchedule }
 
 /** Leaves the position of a consumer in the log. */
 const consumeOnce = ({ cluster }: World) =>
-  lastValueFrom(cluster.nodes[0]!.consume('old', noop).pipe(takeUntil(timer(70))), {
+  lastValueFrom(cluster.nodes[0]!.consume('old', noop, { after: 0 }).pipe(takeUntil(timer(70))), {
     defaultValue: undefined,
   })
 

@@ -57,11 +57,15 @@ coordinate(node)
   .subscribe()
 
 node
-  .consume('mailer', async ({ command }) => {
-    if (command.type !== 'order') return
-    await sleep(20)
-    console.log('mailed', command.id)
-  })
+  .consume(
+    'mailer',
+    async ({ command }) => {
+      if (command.type !== 'order') return
+      await sleep(20)
+      console.log('mailed', command.id)
+    },
+    { after: 0 },
+  )
   .subscribe()
 
 const respond = async (request: IncomingMessage): Promise<unknown> =>

@@ -139,7 +139,10 @@ async function startJobs(library: Library, shop: Shop, node: Node): Promise<void
 }
 
 const booksOf = (shop: Shop, node: Node) =>
-  node.consume('books', () => undefined, since(shop, '620b42d') ? { results: true } : {})
+  node.consume('books', () => undefined, {
+    after: 0,
+    ...(since(shop, '620b42d') ? { results: true } : {}),
+  })
 
 const positionOf = (shop: Shop, node: Node): number =>
   (since(shop, '620b42d')

@@ -58,7 +58,7 @@ export const streamsOf = (life: Life, recode: Recode, onBackup: () => void) => (
     )
   },
 
-  consume(name: string, own: (commit: object) => unknown, given: ConsumeOptions = {}) {
+  consume(name: string, own: (commit: object) => unknown, given: ConsumeOptions) {
     checkConsumerName(name)
     checkConsume(own, given)
     const options = optionsFor('node.consume', given)

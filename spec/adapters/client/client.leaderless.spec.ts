@@ -8,11 +8,12 @@ import { journal } from '../../node/scenarios/support.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { raft } from '../../support/standIn.ts'
 import { ALLOW_ALL } from '../../support/allowAll.ts'
+import { memory } from 'rxraft/storage/memory'
 
 /** A server with a fake node, whose leader comes from `leader$` and whose log holds these words. */
 async function serve(listen: string, ...words: readonly string[]) {
   // Equal random numbers give all these servers the identity of one cluster.
-  const node = raft({ id: 'a', machine: journal, random: () => 0.5 })
+  const node = raft({ id: 'a', machine: journal, random: () => 0.5, storage: memory() })
   const leader$ = new BehaviorSubject<Leader | undefined>(undefined)
   const clock = new VirtualTimeScheduler()
   let address: string | undefined

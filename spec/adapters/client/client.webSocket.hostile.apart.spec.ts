@@ -10,6 +10,7 @@ import { raft } from '../../../node/main.ts'
 import { clientOf, dialOnce, TestCluster, connectRaw, useWire, type TestServer } from './harness.ts'
 import { liveBufferBytes } from '../../support/memory.ts'
 import { ALLOW_ALL } from '../../support/allowAll.ts'
+import { memory } from 'rxraft/storage/memory'
 
 beforeAll(() => useWire('ws'))
 
@@ -50,7 +51,7 @@ describe('HTTP requests that are not for this server', () => {
     onTestFinished(() => void server.close())
     const { port } = server.address() as { port: number }
     const machine = { initial: 0, apply: (n: number) => [n, n] as const }
-    const node = raft({ id: 'a', machine })
+    const node = raft({ id: 'a', machine, storage: memory() })
     const options = { cluster: 'shop', server, WebSocketServer }
     const serving = serveWebSockets(node, { allow: ALLOW_ALL, ...options }).subscribe()
     const running = node.connect()

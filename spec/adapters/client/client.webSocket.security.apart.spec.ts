@@ -24,6 +24,7 @@ import { authority } from '../transport/certificates.ts'
 import { clientOf, HELLO, TestCluster, connectRaw, useWire, type TestServer } from './harness.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { ALLOW_ALL } from '../../support/allowAll.ts'
+import { memory } from 'rxraft/storage/memory'
 
 beforeAll(() => useWire('ws'))
 
@@ -248,7 +249,12 @@ describe('over wss://', () => {
   })
 })
 
-const node = () => raft({ id: 'a', machine: { initial: 0, apply: (n: number) => [n, n] as const } })
+const node = () =>
+  raft({
+    id: 'a',
+    machine: { initial: 0, apply: (n: number) => [n, n] as const },
+    storage: memory(),
+  })
 
 describe('an option that cannot be', () => {
   it.each<[string, object, string]>([

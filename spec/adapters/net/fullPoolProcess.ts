@@ -6,6 +6,7 @@ import { raft } from 'rxraft'
 import { connect } from 'rxraft/client'
 import { serveClients } from 'rxraft/client/server'
 import { serveWebSockets } from 'rxraft/client/websocket'
+import { memory } from 'rxraft/storage/memory'
 import { prober, tcp, type TcpOptions } from 'rxraft/transport/tcp'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { authority } from '../transport/certificates.ts'
@@ -73,7 +74,7 @@ const client =
   (kind: Protection, scheme = '', [first, second] = [NAME, OTHER_NAME]): Case =>
   async () => {
     const [one, other] = ports.splice(0, 2) as [number, number]
-    const node = raft({ id: 'a', machine, log: false })
+    const node = raft({ id: 'a', machine, log: false, storage: memory() })
     node.connect()
     const serve = (port: number): Subscription => {
       const options = { cluster: 'spec', listen: `127.0.0.1:${port}` }

@@ -1,8 +1,13 @@
 import { raft } from 'rxraft'
+import { memory } from 'rxraft/storage/memory'
 import { connect } from 'rxraft/client'
 import { serveWebSockets } from 'rxraft/client/websocket'
 
-const node = raft({ id: 'a', machine: { initial: 0, apply: (n, text) => [n, text.length] } })
+const node = raft({
+  id: 'a',
+  storage: memory(),
+  machine: { initial: 0, apply: (n, text) => [n, text.length] },
+})
 node.connect()
 serveWebSockets(node, {
   allow: { command: () => true, query: () => true },

@@ -9,6 +9,7 @@ import cron, { type TaskOptions } from 'node-cron'
 import { asyncScheduler } from 'rxjs'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { combine, partsOf, raft } from 'rxraft'
+import { memory } from 'rxraft/storage/memory'
 import { cronCoordinator } from '../../../examples/recipes/cronCoordinator.ts'
 import { expiring, type Expiring } from '../../../examples/recipes/expiring.ts'
 import { keyvStore } from '../../../examples/recipes/keyvStore.ts'
@@ -190,7 +191,14 @@ it("replicas with the coordinator run the firings that node-cron's own choice of
   // The node keeps the real time, because `setInterval` and `performance` are not faked.
   const schedule = asyncScheduler.schedule.bind(asyncScheduler)
   const scheduler = { now: () => performance.now(), schedule }
-  const node = raft({ id: 'a', machine, strict: true, now: () => Date.now(), scheduler })
+  const node = raft({
+    id: 'a',
+    machine,
+    strict: true,
+    now: () => Date.now(),
+    scheduler,
+    storage: memory(),
+  })
   node.connect()
   onTestFinished(() => node.stop())
   await node.ready()

@@ -43,7 +43,7 @@ const machine = combine({ expiring, broadcasts })
 export async function oneServer() {
   let now = Date.now()
   const clock = vi.spyOn(Date, 'now').mockImplementation(() => now)
-  const node = raft({ id: 'a', machine, strict: true, now: () => now })
+  const node = raft({ id: 'a', machine, strict: true, now: () => now, storage: memory() })
   node.connect()
   onTestFinished(() => node.stop().finally(() => clock.mockRestore()))
   await node.ready()

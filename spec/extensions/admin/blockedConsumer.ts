@@ -35,7 +35,7 @@ export function mailingCluster(
       })
     })
     running = nodes.map((node) => node.connect())
-    if (consumes) running.push(nodes[0]!.consume('mailer', mail).subscribe())
+    if (consumes) running.push(nodes[0]!.consume('mailer', mail, { after: 0 }).subscribe())
     return nodes
   }
   onTestFinished(() => running.forEach((subscription) => subscription.unsubscribe()))

@@ -10,6 +10,7 @@ import { admin, type Admin } from 'rxraft/admin'
 import { archive, folder } from 'rxraft/archive'
 import { coordination } from 'rxraft/coordination'
 import { file } from 'rxraft/storage/file'
+import { memory } from 'rxraft/storage/memory'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import type { AnyNode } from '../../../extensions/admin/anyNode.ts'
 import { ask, containing } from '../../kv/support.ts'
@@ -24,7 +25,7 @@ const express = createRequire(import.meta.url)('express') as Record<
 > &
   (() => RequestListener & { use(...args: unknown[]): RequestListener })
 
-const single = () => connected(raft({ id: 'a', machine: counter, log: false }))
+const single = () => connected(raft({ id: 'a', machine: counter, log: false, storage: memory() }))
 
 const afterParser = (parser: keyof typeof express) => (handler: Admin) =>
   served(express().use('/my/raft', express[parser]({ type: '*/*' }), handler))
@@ -81,7 +82,9 @@ describe('admin()', () => {
   })
 
   it('lists the values of jobs as bytes if they would fill the memory', async () => {
-    const node = connected(raft({ id: 'a', machine: combine(coordination), log: false }))
+    const node = connected(
+      raft({ id: 'a', machine: combine(coordination), log: false, storage: memory() }),
+    )
     const url = await served(admin(node, { token }))
     const sparse = repeated(3_000, [...msgpack().encode({ 1000: 1 })])
     const shared = new Packr({ structuredClone: true }).pack(doubled(40, (x) => [x, x]))
@@ -106,7 +109,9 @@ describe('admin()', () => {
     onTestFinished(() => void Object.assign(config, { onUnhandledError }))
     const reported = new Promise((resolve) => (config.onUnhandledError = resolve))
     const full$ = new Subject<boolean>()
-    const node = connected(raft({ id: 'a', machine: counter, log: false, full$ }))
+    const node = connected(
+      raft({ id: 'a', machine: counter, log: false, full$, storage: memory() }),
+    )
     const url = await served(admin(node, { token }))
     const events = await fetch(`${url}/overview`, { headers })
     await node.ready()
@@ -124,7 +129,9 @@ describe('admin()', () => {
     async (grows, code, text) => {
       const add = { grows, apply: (n: number) => [n + 1, n] as const }
       const machine = defineMachine({ initial: 0, commands: { add } })
-      const node = connected(raft({ id: 'a', machine, log: false, full$: of(true) }))
+      const node = connected(
+        raft({ id: 'a', machine, log: false, full$: of(true), storage: memory() }),
+      )
       const url = await served(admin(node, { token }))
       await node.ready()
       await expect.poll(() => cli(url, 'status --check')).toEqual({ code, text: containing(text) })
@@ -147,7 +154,7 @@ describe('admin()', () => {
       single(),
     ]
     const urls = await Promise.all(nodes.map((node) => served(admin(node as AnyNode, { token }))))
-    duringTest((nodes[0] as AnyNode).consume('mailer', () => undefined))
+    duringTest((nodes[0] as AnyNode).consume('mailer', () => undefined, { after: 0 }))
     duringTest(archive(nodes[2] as AnyNode, folder(newDirectory())))
     const names = readFileSync('kv/deploy/alerts.yaml', 'utf8').match(/\brxraft_\w+/g)!
     const missing = async () => {

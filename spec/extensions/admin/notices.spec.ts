@@ -1,6 +1,7 @@
 import { NEVER, Subject } from 'rxjs'
 import { raft, type Notice } from 'rxraft'
 import { admin } from 'rxraft/admin'
+import { memory } from 'rxraft/storage/memory'
 import { expect, it } from 'vitest'
 import type { LogRecord } from '../../../extensions/admin/monitoring/logLine.ts'
 import { logLines } from '../../../extensions/admin/monitoring/logLines.ts'
@@ -22,7 +23,13 @@ const machine = {
 async function application() {
   const inbound$ = new Subject<Notice>()
   const logged: Notice[] = []
-  const node = raft({ id: 'a', machine, transport: () => inbound$, log: (it) => logged.push(it) })
+  const node = raft({
+    id: 'a',
+    machine,
+    transport: () => inbound$,
+    log: (it) => logged.push(it),
+    storage: memory(),
+  })
   const url = await served(admin(node, { token, readToken }))
   await connected(node).ready()
   const debugLog = async (): Promise<LogRecord[]> => {

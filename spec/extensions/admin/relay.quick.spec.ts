@@ -2,6 +2,7 @@ import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { NEVER } from 'rxjs'
 import { raft } from 'rxraft'
+import { memory } from 'rxraft/storage/memory'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { handle } from '../../../extensions/admin/application/handle.ts'
 import { tokenGuard } from '../../../extensions/admin/application/tokenGuard.ts'
@@ -13,7 +14,7 @@ import { ask, listen } from '../../kv/support.ts'
 import { counter } from '../replica/support.ts'
 import { headers, served, token } from './support.ts'
 
-const node = raft({ id: 'a', machine: counter, log: false })
+const node = raft({ id: 'a', machine: counter, log: false, storage: memory() })
 
 const SNAPSHOT = 'POST /snapshot HTTP/1.1\r\nHost: b\r\nContent-Length: 2\r\n\r\n{}'
 

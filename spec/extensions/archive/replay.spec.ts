@@ -147,7 +147,11 @@ describe('openArchive', () => {
       const restored = new Servers('a', () => ({ machine: ledger, storage: memory(disk) }))
       restored.start('a')
       const handled: unknown[] = []
-      duringTest(restored.node('a').consume('mail', ({ command }) => void handled.push(command)))
+      duringTest(
+        restored
+          .node('a')
+          .consume('mail', ({ command }) => void handled.push(command), { after: 0 }),
+      )
       await restored.apply('a', add(3))
       await restored.pass(100)
       expect(handled).toEqual(

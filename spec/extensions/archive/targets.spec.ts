@@ -17,6 +17,7 @@ import {
 import { sqlite } from 'rxraft/machine/sqlite'
 import { metrics, prometheusText } from 'rxraft/metrics'
 import { replica, replicaInMemory } from 'rxraft/replica'
+import { memory } from 'rxraft/storage/memory'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { freePort } from '../../../tools/rig/ports.ts'
 import { sum } from '../../docs/remedies/servers.ts'
@@ -31,9 +32,9 @@ const secretKey = await generateX25519Identity()
 const publicKey = await identityToRecipient(secretKey)
 
 async function nodeWith(total: number) {
-  const node = connected(raft({ id: 'a', machine: sum, log: false }) as never) as ReturnType<
-    typeof raft
-  >
+  const node = connected(
+    raft({ id: 'a', machine: sum, log: false, storage: memory() }) as never,
+  ) as ReturnType<typeof raft>
   await node.apply(total)
   return node
 }

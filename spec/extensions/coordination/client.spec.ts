@@ -25,7 +25,7 @@ const machine = combine({ counter, ...coordination })
 
 async function setUp(hasWatch = true, address?: string, more = {}) {
   const listen = address ?? `127.0.0.1:${(await freePorts(1))[0]}`
-  const node = raft({ id: 'a', machine })
+  const node = raft({ id: 'a', machine, storage: memory() })
   const running = new Subscription()
   onTestFinished(() => running.unsubscribe())
   running.add(node.connect())

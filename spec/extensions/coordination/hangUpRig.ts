@@ -6,6 +6,7 @@ import { combine } from 'rxraft'
 import { serveClients } from 'rxraft/client/server'
 import { serveWebSockets } from 'rxraft/client/websocket'
 import { coordinate, coordination, serveCoordination } from 'rxraft/coordination'
+import { memory } from 'rxraft/storage/memory'
 import { onTestFinished } from 'vitest'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { freePorts } from '../../../tools/rig/ports.ts'
@@ -25,7 +26,7 @@ async function listen(server: Server): Promise<number> {
 
 /** A lone server with a port of each kind. */
 export async function startServer() {
-  const node = raft({ id: 'a', machine: combine(coordination), log: false })
+  const node = raft({ id: 'a', machine: combine(coordination), log: false, storage: memory() })
   const running = node.connect()
   onTestFinished(() => running.unsubscribe())
   const server = createHttpServer()

@@ -10,6 +10,7 @@ import {
   setSchedule,
 } from 'rxraft/coordination'
 import { sqlite } from 'rxraft/machine/sqlite'
+import { memory } from 'rxraft/storage/memory'
 import { seeded } from 'rxraft/testing'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { queueOf } from '../../../extensions/coordination/machine/transaction.ts'
@@ -50,6 +51,7 @@ function start(app: unknown) {
     machine,
     strict: true,
     log: false,
+    storage: memory(),
   })
   node.connect()
   onTestFinished(() => node.stop())

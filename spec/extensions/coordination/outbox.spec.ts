@@ -27,8 +27,10 @@ it.each([
     onTestFinished(() => node.stop())
     await coordinate(node).queue('reports').add('monthly')
     await node.apply('order')
-    expect((await firstValueFrom(node.consume('mailer', noop))).command).toEqual(first)
-    const asked$ = partsOf(node, machine).coordination.consume('auditor', noop)
+    expect((await firstValueFrom(node.consume('mailer', noop, { after: 0 }))).command).toEqual(
+      first,
+    )
+    const asked$ = partsOf(node, machine).coordination.consume('auditor', noop, { after: 0 })
     expect(['coordination', (await firstValueFrom(asked$)).command]).toEqual(OF_COORDINATION)
   },
 )

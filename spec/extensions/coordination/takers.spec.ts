@@ -9,6 +9,7 @@ import {
   type Job,
   type WorkOptions,
 } from 'rxraft/coordination'
+import { memory } from 'rxraft/storage/memory'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { freePorts } from '../../../tools/rig/ports.ts'
@@ -16,7 +17,8 @@ import { record } from './world.ts'
 
 type Target = Parameters<typeof coordinate>[0]
 
-const createNode = () => raft({ id: 'a', machine: combine(coordination), log: false })
+const createNode = () =>
+  raft({ id: 'a', machine: combine(coordination), log: false, storage: memory() })
 type Node = ReturnType<typeof createNode>
 
 /** `isAllowed` gets the type of each command. */

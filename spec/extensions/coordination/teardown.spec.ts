@@ -53,7 +53,7 @@ describe('aborted work whose teardown throws', () => {
     const seen = run((servers, note) => {
       for (const id of ['a', 'b']) {
         const handle = () => (note(id), stubborn$)
-        servers.node(id).consume('mailer', handle).subscribe({ error: note })
+        servers.node(id).consume('mailer', handle, { after: 0 }).subscribe({ error: note })
       }
       void coordinate(servers.node('a')).shared('x', 0).set(1)
       timer(500)

@@ -4,6 +4,7 @@ import { connect } from 'rxraft/client'
 import { serveClients } from 'rxraft/client/server'
 import { coordinate, coordination, serveCoordination, type Coordinator } from 'rxraft/coordination'
 import { sqlite } from 'rxraft/machine/sqlite'
+import { memory } from 'rxraft/storage/memory'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { freePorts } from '../../../tools/rig/ports.ts'
 import { temporaryPath } from '../../adapters/machine/support.ts'
@@ -55,7 +56,7 @@ async function clientOf(node: AnyNode) {
 }
 
 function start(machine: AnyMachine) {
-  const node = raft({ id: 'a', machine, log: false } as never) as AnyNode
+  const node = raft({ id: 'a', machine, storage: memory(), log: false } as never) as AnyNode
   const commands: unknown[] = []
   node.commits$.subscribe(({ command }) => commands.push(command))
   onTestFinished(() => node.stop())

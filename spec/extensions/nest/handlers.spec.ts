@@ -133,7 +133,7 @@ describe('a decorated method', () => {
   it('consumes the commands of one part, and again after it threw', async () => {
     const seen = { main: [] as unknown[], other: [] as unknown[] }
     class Outbox {
-      @Consumer('main', { retryDelay: 1 })
+      @Consumer('main', { after: 0, retryDelay: 1 })
       main({ command }: FollowedCommit<unknown>): void {
         if (seen.main.push(command) === 1) throw new Error('no line')
       }
@@ -166,7 +166,7 @@ describe('a wrong handler', () => {
     run(): void {}
   }
   class Outbox {
-    @Consumer('outbox')
+    @Consumer('outbox', { after: 0 })
     send(): void {}
   }
   @Injectable({ scope: Scope.REQUEST })

@@ -38,7 +38,7 @@ it('handlers run only while all providers are whole, and every hook can call the
   }
   class Handlers extends Hooks {
     @Worker('mail')
-    @Consumer('outbox')
+    @Consumer('outbox', { after: 0 })
     async handle(): Promise<void> {
       events.push('begin')
       await firstValueFrom(stopping$)

@@ -150,7 +150,7 @@ const PLACES: Record<string, readonly [(Class: Type) => ModuleMetadata, reason?:
 const DECORATORS = {
   Schedule: Schedule('it', '* * * * * *'),
   Worker: Worker('it'),
-  Consumer: Consumer('it'),
+  Consumer: Consumer('it', { after: 0 }),
 }
 
 export interface Cell {

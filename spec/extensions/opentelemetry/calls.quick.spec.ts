@@ -155,7 +155,7 @@ it.each([
   ['no sample', () => startSdk({ sampler: new AlwaysOffSampler() }).options, 0],
   ['a sample', () => startSdk().options, 2],
 ])('with %s, the steps are followed only during sampled calls', async (_, options, expected) => {
-  const plain = raft({ id: 'a', machine: till, log: false })
+  const plain = raft({ id: 'a', machine: till, log: false, storage: memory() })
   const followers = { all: 0, open: 0 }
   const steps$ = new Observable<Step>((subscriber) => {
     followers.all++

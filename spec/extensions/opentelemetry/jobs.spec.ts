@@ -3,6 +3,7 @@ import { lastValueFrom, NEVER } from 'rxjs'
 import { combine, raft, type ApplyContext } from 'rxraft'
 import { coordinate, coordination, enqueue } from 'rxraft/coordination'
 import { contextOfTrace, currentTrace, jobTracer, traced } from 'rxraft/opentelemetry'
+import { memory } from 'rxraft/storage/memory'
 import { expect, it, onTestFinished } from 'vitest'
 import { serverOf } from '../../../extensions/coordination/server/serve.ts'
 import { createWorld, record } from '../coordination/world.ts'
@@ -129,7 +130,7 @@ it.each([false, true])(
         [state, enqueue(context, 'q', 'enqueued', { trace: order.trace })] as const,
     }
     const machine = combine({ shop, ...coordination }, { main: 'shop' })
-    const node = traced(raft({ id: 'a', machine, log: false }), options)
+    const node = traced(raft({ id: 'a', machine, log: false, storage: memory() }), options)
     node.connect()
     onTestFinished(() => node.stop())
     const queue = coordinate(node, { tracer: jobTracer(options) }).queue('q')
@@ -145,7 +146,7 @@ it.each([false, true])(
 )
 
 it('a traced node shares the coordination of its node', () => {
-  const node = raft({ id: 'a', machine: combine(coordination) })
+  const node = raft({ id: 'a', machine: combine(coordination), storage: memory() })
   expect(serverOf(traced(node))).toBe(serverOf(node))
 })
 

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { raft } from 'rxraft'
 import { checkReplicaOptions } from 'rxraft/replica'
 import { coordination } from 'rxraft/coordination'
+import { memory } from 'rxraft/storage/memory'
 import { expect, it } from 'vitest'
 import { checkNames } from '../../../extensions/replica/checks.ts'
 import { SETUP_OPTION_NAMES } from '../../../lib/options/names.ts'
@@ -26,7 +27,7 @@ it.each(
 })
 
 it.each(placed({ replica, ...otherCalls }))('raft() sends %s to %s', (option, home) => {
-  expect(() => raft({ id: 'a', machine, strict: true, [option]: 1 })).toThrow(
+  expect(() => raft({ id: 'a', machine, strict: true, [option]: 1, storage: memory() })).toThrow(
     `give ${option} to ${home}`,
   )
 })
@@ -50,5 +51,7 @@ it.each(placed(otherCalls))('%s is an option of %s', (option, call) => {
 })
 
 it('`machine: coordination` is told to use combine', () => {
-  expect(() => raft({ id: 'a', machine: coordination as never })).toThrow('`combine`')
+  expect(() => raft({ id: 'a', machine: coordination as never, storage: memory() })).toThrow(
+    '`combine`',
+  )
 })

@@ -30,7 +30,7 @@ it('a replica that stops serves the handler of the commit in hand', () => {
   const handled: number[] = []
   const answer$ = timer(200, fleet.clock).pipe(concatMap(() => node.propose(2)))
   node
-    .consume('mailer', ({ command }) => (command === 1 ? answer$ : of(0)))
+    .consume('mailer', ({ command }) => (command === 1 ? answer$ : of(0)), { after: 0 })
     .subscribe(({ command }) => handled.push(command))
   node.propose(1).subscribe({ complete: () => fleet.clock.after(50, () => void node.stop()) })
   pass(5000)

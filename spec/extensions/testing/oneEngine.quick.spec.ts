@@ -2,6 +2,7 @@ import { last, Subject } from 'rxjs'
 import { TestScheduler } from 'rxjs/testing'
 import { defineMachine } from 'rxraft'
 import { propose } from 'rxraft/operators'
+import { memory } from 'rxraft/storage/memory'
 import { cluster } from 'rxraft/testing'
 import { expect, it, onTestFinished } from 'vitest'
 import { resolveSettings } from '../../../lib/options/settings.ts'
@@ -18,7 +19,7 @@ it.each([
   ['a virtual clock', new VirtualCluster().clock],
   ['the real clock', monotonicScheduler],
 ])('a node with %s has the protocol of production, and checks more', (_, scheduler) => {
-  const options = { id: 'a', machine, random: () => 0.5, ...SIZES }
+  const options = { id: 'a', machine, storage: memory(), random: () => 0.5, ...SIZES }
   const { protocol } = resolveSettings(options)
   expect(resolveSettings({ ...options, scheduler }).protocol).toEqual({
     ...protocol,

@@ -2,6 +2,7 @@ import { concatMap, defer, lastValueFrom, noop, range, retry, tap, toArray } fro
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { Overloaded, raft } from '../../../node/main.ts'
 import { account, bank, collect, upTo } from '../../node/streams/support.ts'
+import { memory } from 'rxraft/storage/memory'
 
 describe('a loop of retries', () => {
   it('that ends stays in its millisecond', () => {
@@ -65,7 +66,7 @@ it('a caller whose refusal was held still gets the drain', () => {
 it('fake timers that stand still hold up no call', async () => {
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
-  const node = raft({ id: 'a', machine: account, log: false })
+  const node = raft({ id: 'a', machine: account, log: false, storage: memory() })
   const running = node.connect()
   onTestFinished(() => running.unsubscribe())
   await vi.advanceTimersByTimeAsync(1000)

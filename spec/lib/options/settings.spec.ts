@@ -10,7 +10,7 @@ import { raft } from '../../../node/raft.ts'
 const machine = { initial: 0, apply: (n: number, by: number) => [n + by, n + by] as const }
 const storage: Storage = () => NEVER
 const transport: Transport = () => NEVER
-const alone = { id: 'a', machine }
+const alone = { id: 'a', machine, storage }
 const three = { ...alone, members: ['c', 'a', 'b'], storage, transport }
 
 /** The error that options make, which must be a `ConfigError`. */
@@ -48,7 +48,7 @@ describe('options', () => {
     expect(mebibytes({ scheduler: new VirtualTimeScheduler() })).toEqual([64, 16, 64, 64])
   })
 
-  it('an id and a machine are enough for a cluster of one server in memory', () => {
+  it('an id, a machine and a storage are enough for a cluster of one server', () => {
     onHost({ container: 0, heap: 4_096 })
     const { protocol, ...rest } = resolveSettings(alone)
     expect(protocol).toEqual({
@@ -187,7 +187,7 @@ const bad: readonly (readonly [option: string, options: object])[] = [
   ['priorities', { priorities: { a: 0.5 } }],
   ['priorities', { priorities: { b: 1 } }],
   ['priorities', { priorities: null }],
-  ['storage', { members: [], transport }],
+  ['storage', { storage: undefined }],
   ['members', { members: ['b', 'c'], storage, transport }],
   ['members', { members: 'abc', storage, transport }],
   ['members', { members: ['a', 'b', 'b'], storage, transport }],
@@ -196,7 +196,7 @@ const bad: readonly (readonly [option: string, options: object])[] = [
   ['witnesses', { ...three, witnesses: ['b', 'b'] }],
   ['witnesses', { ...alone, witnesses: ['a'] }],
   ['transport', { members: ['a', 'b'], storage }],
-  ['storage', { members: ['a', 'b'], transport }],
+  ['storage', { members: ['a', 'b'], transport, storage: undefined }],
   ['heartbeat', { heartbeat: -1 }],
   ['heartbeat', { heartbeat: NaN }],
   ['heartbeat', { heartbeat: 60_001 }],

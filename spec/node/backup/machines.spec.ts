@@ -108,7 +108,9 @@ describe.each([
     const old = start(machine())
     let finish!: () => void
     const finished = new Promise<void>((resolve) => (finish = resolve))
-    duringTest(old.consume('mailer', ({ command }) => (command === 2 ? finished : undefined)))
+    duringTest(
+      old.consume('mailer', ({ command }) => (command === 2 ? finished : undefined), { after: 0 }),
+    )
     await old.apply(1)
     await eventually(() => old.consumerStatus()[0]?.lag === 0)
     await old.apply(2)
@@ -124,7 +126,9 @@ describe.each([
       state: 300,
     })
     await node.apply(3)
-    expect(await firstValueFrom(node.consume('mailer', () => undefined))).toMatchObject({
+    expect(
+      await firstValueFrom(node.consume('mailer', () => undefined, { after: 0 })),
+    ).toMatchObject({
       command: 3,
     })
     const retried$ = node.propose(9, { request: { session, sequence: 0, lowest: 0 } })
@@ -156,7 +160,9 @@ describe.each([
 it('a consumer that was stuck gets its commits after a restore', async () => {
   const old = start(reducer())
   duringTest(
-    old.consume('mailer', ({ command }) => (command === 2 ? firstValueFrom(NEVER) : undefined)),
+    old.consume('mailer', ({ command }) => (command === 2 ? firstValueFrom(NEVER) : undefined), {
+      after: 0,
+    }),
   )
   await old.apply(1)
   await eventually(() => old.consumerStatus()[0]?.lag === 0)
@@ -165,9 +171,11 @@ it('a consumer that was stuck gets its commits after a restore', async () => {
   for await (const chunk of old.backup())
     if (chunks.push(chunk) === 1) await old.stop({ timeout: 1 })
   const node = start(reducer(), await restored(Buffer.concat(chunks)))
-  expect(await firstValueFrom(node.consume('mailer', () => undefined))).toMatchObject({
-    command: 2,
-  })
+  expect(await firstValueFrom(node.consume('mailer', () => undefined, { after: 0 }))).toMatchObject(
+    {
+      command: 2,
+    },
+  )
   expect(formatBackup(await verifyBackup(chunks))).not.toContain('mailer')
 })
 
@@ -177,7 +185,7 @@ it('a backup carries a large backlog in pieces', async () => {
     decode: (bytes: Uint8Array) => bytes[0]!,
   }
   const old = start(reducer(), memory(), { codec })
-  duringTest(old.consume('mailer', () => NEVER))
+  duringTest(old.consume('mailer', () => NEVER, { after: 0 }))
   await eventually(() => 'mailer' in positionsOf(old))
   for (const by of [1, 2, 3, 4, 5]) await old.apply(by)
   const chunks: Uint8Array[] = []
@@ -185,7 +193,9 @@ it('a backup carries a large backlog in pieces', async () => {
     if (chunks.push(chunk) === 1) await old.stop({ timeout: 1 })
   expect(Buffer.from(chunks[0]!).toString()).toBe('rxraft backup 4\n')
   const node = start(reducer(), await restored(Buffer.concat(chunks)), { codec })
-  const sent = await firstValueFrom(node.consume('mailer', () => undefined).pipe(bufferCount(5)))
+  const sent = await firstValueFrom(
+    node.consume('mailer', () => undefined, { after: 0 }).pipe(bufferCount(5)),
+  )
   expect(sent.map(({ command }) => command)).toEqual([1, 2, 3, 4, 5])
 })
 
@@ -193,7 +203,7 @@ it('a backup names the commits that it lacks', async () => {
   const notices: string[] = []
   const log = ({ code, message }: Notice) => notices.push(`${code}: ${message}`)
   const node = start(reducer(), memory(), { maxConsumerLagBytes: 0, log })
-  duringTest(node.consume('mailer', () => NEVER))
+  duringTest(node.consume('mailer', () => NEVER, { after: 0 }))
   await eventually(() => 'mailer' in positionsOf(node))
   await node.apply(1)
   const chunks: Uint8Array[] = []
@@ -269,7 +279,9 @@ it('pieces keep the version that the caller names', async () => {
 })
 
 it('a node that does not run gives no backup', async () => {
-  const backup = raft({ id: 'a', machine: reducer() }).backup({ consistency: 'stale' })
+  const backup = raft({ id: 'a', machine: reducer(), storage: memory() }).backup({
+    consistency: 'stale',
+  })
   await expect(verifyBackup(backup)).rejects.toThrow('connect')
 })
 

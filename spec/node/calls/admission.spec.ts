@@ -12,7 +12,11 @@ type Options = Partial<RaftOptions<unknown, unknown, unknown>>
 
 function start(machine: object, options: Options = {}) {
   const quick = { id: 'a', log: false, heartbeat: 1, electionTimeout: [3, 6] } as const
-  const node = raft({ ...quick, ...options, machine } as RaftOptions<unknown, unknown, unknown>)
+  const node = raft({ storage: memory(), ...quick, ...options, machine } as RaftOptions<
+    unknown,
+    unknown,
+    unknown
+  >)
   const running = node.connect()
   onTestFinished(() => running.unsubscribe())
   return node

@@ -53,7 +53,7 @@ it.each(
     forgetConsumer: (node) => node.promises.forgetConsumer('mail'),
     select: (node) => lastValueFrom(node.select((state) => state)),
     liveQuery: (node) => lastValueFrom(node.liveQuery(sum)),
-    consume: (node) => lastValueFrom(node.consume('mail', () => undefined)),
+    consume: (node) => lastValueFrom(node.consume('mail', () => undefined, { after: 0 })),
   }),
 )('%s on a failed node rejects, and does not end the process', async (_, call) => {
   const node = await failedNode()

@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { delay, firstValueFrom, noop, repeat, Subject, timer } from 'rxjs'
 import { raft, verifyBackup } from 'rxraft'
 import { sqlite } from 'rxraft/machine/sqlite'
+import { memory } from 'rxraft/storage/memory'
 import { describe, expect, it } from 'vitest'
 import { Stores } from '../../docs/remedies/stores.ts'
 import { newDirectory } from '../../extensions/replica/support.ts'
@@ -99,7 +100,7 @@ it('a database stays open for its running backup', async () => {
     migrations: ['create table t (n)'],
     apply: noop,
   })
-  const node = raft({ id: 'a', machine, log: false })
+  const node = raft({ id: 'a', machine, log: false, storage: memory() })
   node.connect()
   await node.ready()
   const stop = () => node.stop({ timeout: 60_000 })

@@ -31,6 +31,7 @@ function start(options: Partial<RaftOptions<unknown, unknown, unknown, unknown, 
     id: 'a',
     machine: counter,
     log: (it) => notices.push(it),
+    storage: memory(),
     ...QUICK,
     ...options,
   })

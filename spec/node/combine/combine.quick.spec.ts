@@ -1,5 +1,6 @@
 import { firstValueFrom } from 'rxjs'
 import { combine, ConfigError, partsOf, raft, type Machine } from 'rxraft'
+import { memory } from 'rxraft/storage/memory'
 import { describe, expect, expectTypeOf, it, onTestFinished } from 'vitest'
 
 const sum = {
@@ -17,7 +18,7 @@ const words: Machine<readonly string[], string, string, number, string | undefin
 }
 
 function started<S, C, R, Q, A>(machine: Machine<S, C, R, Q, A>) {
-  const node = raft({ id: 'a', machine, strict: true })
+  const node = raft({ id: 'a', machine, strict: true, storage: memory() })
   const running = node.connect()
   onTestFinished(() => running.unsubscribe())
   return node

@@ -6,6 +6,7 @@ import type { Storage } from '../../../lib/types/adapterTypes.ts'
 import { propose } from '../../../operators/propose.ts'
 import { HandClock, uncaughtDuring } from '../../operators/support.ts'
 import { raft } from '../../support/standIn.ts'
+import { memory } from 'rxraft/storage/memory'
 
 const sum = {
   initial: 0,
@@ -55,7 +56,7 @@ it.each([
 
 it.each(['a leader', 'a follower'])('law 3: %s leaves no timer behind when it stops', (role) => {
   const clock = new HandClock()
-  const node = raft({ ...quick, scheduler: clock, turnScheduler: clock })
+  const node = raft({ storage: memory(), ...quick, scheduler: clock, turnScheduler: clock })
   const running = node.connect()
   clock.run(role === 'a leader' ? 20 : 1)
   const ended: unknown[] = []
@@ -70,7 +71,7 @@ it.each(['a leader', 'a follower'])('law 3: %s leaves no timer behind when it st
 
 it('law 3: cancelled proposals and queries leave no timer behind', () => {
   const clock = new HandClock()
-  const node = raft({ ...quick, scheduler: clock, turnScheduler: clock })
+  const node = raft({ storage: memory(), ...quick, scheduler: clock, turnScheduler: clock })
   const running = node.connect()
   clock.run(1)
   const before = clock.pending
@@ -85,7 +86,7 @@ it('law 3: cancelled proposals and queries leave no timer behind', () => {
 
 it('law 5: a subscriber that throws does not affect others', async () => {
   const clock = new HandClock()
-  const node = raft({ ...quick, scheduler: clock, turnScheduler: clock })
+  const node = raft({ storage: memory(), ...quick, scheduler: clock, turnScheduler: clock })
   const running = node.connect()
   clock.run(20)
   const broken = new Error('a broken callback')
@@ -112,7 +113,7 @@ it('law 5: a subscriber that throws does not affect others', async () => {
 })
 
 it('law 8: propose(node) reads an asynchronous iterable no faster than results arrive', async () => {
-  const node = raft(quick)
+  const node = raft({ ...quick, storage: memory() })
   let [taken, ahead, answered] = [0, 0, 0]
   async function* ones() {
     for (; taken < 100; await Promise.resolve()) {

@@ -16,6 +16,7 @@ import { expect, it } from 'vitest'
 import { commitsFrom } from '../../../operators/commitsFrom.ts'
 import { propose } from '../../../operators/propose.ts'
 import { raft } from '../../../node/raft.ts'
+import { memory } from 'rxraft/storage/memory'
 
 /** Number of commands, and how many are in flight. */
 const [commands, inFlight] = [3000, 100]
@@ -29,7 +30,7 @@ async function leading() {
     return [count + 1, result] as const
   }
   const machine = { initial: 0, apply }
-  const node = raft({ id: 'a', machine, electionTimeout: [4, 8], heartbeat: 2 })
+  const node = raft({ id: 'a', machine, electionTimeout: [4, 8], heartbeat: 2, storage: memory() })
   const running = node.connect()
   await firstValueFrom(node.leader$.pipe(filter(Boolean)))
   return { node, running, results }
@@ -88,7 +89,7 @@ it('law 5: the engine keeps no cancelled queries', async () => {
     apply: (n: number) => [n, n] as const,
     query: (n: number, _: object) => n,
   }
-  const node = raft({ id: 'a', machine })
+  const node = raft({ id: 'a', machine, storage: memory() })
   const questions = Array.from({ length: commands }, () => {
     const question = {}
     node.query(question).subscribe().unsubscribe()

@@ -2,6 +2,7 @@ import { filter, firstValueFrom, lastValueFrom, map, retry, type Observable } fr
 import { expect, it } from 'vitest'
 import type { ProposalProgress } from '../../../lib/types/node.ts'
 import { raft } from '../../../node/raft.ts'
+import { memory } from 'rxraft/storage/memory'
 
 const machine = { initial: 0, apply: (sum: number, by: number) => [sum + by, sum + by] as const }
 
@@ -17,7 +18,7 @@ const cancelWhenQueued = (
   )
 
 it('law 9: a command is applied exactly once, however many attempts are in flight', async () => {
-  const node = raft({ id: 'a', machine, electionTimeout: [4, 8], heartbeat: 2 })
+  const node = raft({ id: 'a', machine, electionTimeout: [4, 8], heartbeat: 2, storage: memory() })
   const commits: number[] = []
   node.commits$.subscribe(({ command }) => commits.push(command))
   const running = node.connect()

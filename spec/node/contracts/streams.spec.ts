@@ -40,6 +40,7 @@ import { raft } from '../../support/standIn.ts'
 import { bundleCode } from '../../../tools/rig/bundle.ts'
 import { SHOW_ERRORS, startNode } from '../../../tools/rig/child.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
+import { memory } from 'rxraft/storage/memory'
 
 type Sum = RaftNode<number, number, 'total', number>
 
@@ -62,7 +63,15 @@ afterEach(() => {
 /** Creates a single server. Once connected, it soon leads. */
 const singleServer = (
   options: Partial<RaftOptions<number, number, number, 'total', number>> = {},
-): Sum => raft({ id: 'a', machine: sum, electionTimeout: [4, 8], heartbeat: 2, ...options })
+): Sum =>
+  raft({
+    id: 'a',
+    machine: sum,
+    electionTimeout: [4, 8],
+    heartbeat: 2,
+    storage: memory(),
+    ...options,
+  })
 
 const start = (node: Sum): Subscription => {
   const connection = node.connect()

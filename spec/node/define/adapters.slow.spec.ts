@@ -58,7 +58,7 @@ it('a `since` needs its migration', () => {
 
 it('the server checks the commands of a client, and the later ones go on', async () => {
   const address = `127.0.0.1:${(await freePorts(1))[0]}`
-  const node = raft({ id: 'a', machine: bank, ...QUICK })
+  const node = raft({ id: 'a', machine: bank, storage: memory(), ...QUICK })
   node.connect()
   onTestFinished(() => node.stop())
   serveClients(node, { allow: ALLOW_ALL, cluster: 'bank', listen: address }).subscribe()
@@ -78,8 +78,9 @@ it('the server checks the commands of a client, and the later ones go on', async
 it('the compiler names a wrong type and a missing field', () => {
   const code = `
     import { raft } from 'rxraft'
+    import { memory } from 'rxraft/storage/memory'
     import { bank } from './spec/node/define/bank.ts'
-    const node = raft({ id: 'a', machine: bank })
+    const node = raft({ id: 'a', machine: bank, storage: memory() })
     await node.apply({ type: 'depsit', to: 'ada', cents: 1 })
     await node.apply({ type: 'deposit', to: 'ada' })`
   expect(typeErrors([{ file: 'bank', line: 1, language: 'ts', marks: [], code }])).toEqual([

@@ -18,7 +18,14 @@ function start<M extends object>(
   machine: M,
   options: Partial<RaftOptions<unknown, unknown, unknown>> = {},
 ): NodeOf<M> {
-  const node = raft({ id: 'a', log: false, ...QUICK, ...options, machine: machine as never })
+  const node = raft({
+    id: 'a',
+    log: false,
+    storage: memory(),
+    ...QUICK,
+    ...options,
+    machine: machine as never,
+  })
   const running = node.connect()
   onTestFinished(() => running.unsubscribe())
   return node as unknown as NodeOf<M>
@@ -245,7 +252,7 @@ describe('schema', () => {
     expect(await result).toBe('a')
     await stopped
 
-    const other = raft({ id: 'a', machine })
+    const other = raft({ id: 'a', machine, storage: memory() })
     const running = other.connect()
     const left = other.apply(checked('a'))
     running.unsubscribe()

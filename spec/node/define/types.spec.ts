@@ -11,6 +11,7 @@ import { sqlite, type SqlRow } from 'rxraft/machine/sqlite'
 import { metrics } from 'rxraft/metrics'
 import { commitsFrom, hasType, ofType, propose, query, whileLeader } from 'rxraft/operators'
 import { replica, type ReplicaNode, type ReplicaOf } from 'rxraft/replica'
+import { memory } from 'rxraft/storage/memory'
 import { cluster, machineLaws, type Cluster } from 'rxraft/testing'
 import { expect, expectTypeOf, it } from 'vitest'
 import { bank, firstBank, mapBank, Refund, type Accounts } from './bank.ts'
@@ -25,7 +26,7 @@ const counter = { initial: 0, apply: (sum: number, by: number) => [sum + by, Str
 const valueOf = <T>(source$: Observable<T>) => source$ as T
 
 compiles('each call of a node has the types of its command or query', async () => {
-  const node = raft({ id: 'a', machine: bank })
+  const node = raft({ id: 'a', machine: bank, storage: memory() })
   expectTypeOf(node.apply({ type: 'deposit', to: 'a', cents: 1 })).toEqualTypeOf<
     Promise<'booked'>
   >()
@@ -52,7 +53,7 @@ compiles('each call of a node has the types of its command or query', async () =
 })
 
 compiles('commits have the output of a schema, and narrow by their type', () => {
-  const node = raft({ id: 'a', machine: bank })
+  const node = raft({ id: 'a', machine: bank, storage: memory() })
   const commit = valueOf(node.commits$.pipe(ofType('refund')))
   expectTypeOf(commit.command.cents).toEqualTypeOf<number>()
   expectTypeOf(commit.command.type).toEqualTypeOf<'refund'>()
@@ -68,12 +69,16 @@ compiles('commits have the output of a schema, and narrow by their type', () => 
   void node.consume(
     'mails',
     (it) => hasType(it, 'deposit') && expectTypeOf(it.result).toEqualTypeOf<'booked'>(),
-    { results: true },
+    { after: 0, results: true },
   )
-  void node.consume('mails', (it) => {
-    if (hasType(it, 'refund')) expectTypeOf(it.command.type).toEqualTypeOf<'refund'>()
-    else expectTypeOf(it.index).toEqualTypeOf<number>()
-  })
+  void node.consume(
+    'mails',
+    (it) => {
+      if (hasType(it, 'refund')) expectTypeOf(it.command.type).toEqualTypeOf<'refund'>()
+      else expectTypeOf(it.index).toEqualTypeOf<number>()
+    },
+    { after: 0 },
+  )
 })
 
 compiles('handlers get their parameters, and must return the state', () => {
@@ -103,7 +108,7 @@ compiles('handlers get their parameters, and must return the state', () => {
 })
 
 compiles('an upgrade is typed from version to version', () => {
-  const node = raft({ id: 'a', machine: mapBank })
+  const node = raft({ id: 'a', machine: mapBank, storage: memory() })
   expectTypeOf(node.apply(deposit)).toEqualTypeOf<Promise<'booked' | 'mapped'>>()
   expectTypeOf(node.apply(refund)).toEqualTypeOf<Promise<number>>()
   expectTypeOf(node.apply({ type: 'close', name: 'a' })).toEqualTypeOf<Promise<boolean>>()
@@ -133,7 +138,7 @@ compiles('an upgrade is typed from version to version', () => {
 
 compiles('types pass through combine', () => {
   const machine = combine({ bank, counter, ...coordination }, { upgrades: { bank: [1] } })
-  const node = raft({ id: 'a', machine })
+  const node = raft({ id: 'a', machine, storage: memory() })
   expectTypeOf(node.apply(['bank', deposit])).toEqualTypeOf<Promise<'booked'>>()
   expectTypeOf(node.apply(['counter', 1])).toEqualTypeOf<Promise<string>>()
   expectTypeOf(node.read(['bank', { type: 'names' }])).toEqualTypeOf<Promise<string[]>>()
@@ -144,7 +149,11 @@ compiles('types pass through combine', () => {
   const commit = valueOf(parts.bank.commits$.pipe(ofType('deposit')))
   expectTypeOf(commit.result).toEqualTypeOf<'booked'>()
   coordinate(node)
-  const main = raft({ id: 'a', machine: combine({ firstBank, counter }, { main: 'firstBank' }) })
+  const main = raft({
+    id: 'a',
+    machine: combine({ firstBank, counter }, { main: 'firstBank' }),
+    storage: memory(),
+  })
   expectTypeOf(main.apply(deposit)).toEqualTypeOf<Promise<'booked'>>()
 })
 
@@ -157,12 +166,12 @@ compiles('SQLite takes the same handlers', () => {
     },
     queries: { all: (db) => db.all<{ n: number }>(''), one: (db) => db.get('') },
   })
-  const node = raft({ id: 'a', machine: shop })
+  const node = raft({ id: 'a', machine: shop, storage: memory() })
   expectTypeOf(node.apply({ type: 'add', n: 1 })).toEqualTypeOf<Promise<'added'>>()
   expectTypeOf(node.read({ type: 'all' })).toEqualTypeOf<Promise<{ n: number }[]>>()
   expectTypeOf(node.read({ type: 'one' })).toEqualTypeOf<Promise<SqlRow | undefined>>()
   const machine = combine({ shop, ...coordination }, { main: 'shop' })
-  const whole = raft({ id: 'a', machine })
+  const whole = raft({ id: 'a', machine, storage: memory() })
   expectTypeOf(whole.apply(refund)).toEqualTypeOf<Promise<number>>()
   expectTypeOf(partsOf(whole, machine).shop.apply(refund)).toEqualTypeOf<Promise<number>>()
   coordinate(whole)
@@ -174,8 +183,10 @@ compiles('replicas, clients and clusters have the types too', async () => {
   expectTypeOf(node.apply(deposit)).toEqualTypeOf<Promise<'booked'>>()
   expectTypeOf(node).toExtend<NodeOf<typeof bank>>()
   expectTypeOf(node).toExtend<ReplicaOf<typeof bank>>()
-  expectTypeOf(raft({ id: 'a', machine: bank })).toEqualTypeOf<NodeOf<typeof bank>>()
-  const supervised$ = raft$({ id: 'a', machine: bank })
+  expectTypeOf(raft({ id: 'a', machine: bank, storage: memory() })).toEqualTypeOf<
+    NodeOf<typeof bank>
+  >()
+  const supervised$ = raft$({ id: 'a', machine: bank, storage: memory() })
   expectTypeOf(valueOf(supervised$)).toEqualTypeOf<NodeOf<typeof bank>>()
   const client: ClientOf<typeof bank> = connect({ servers: [], cluster: '', machine: bank })
   expectTypeOf(client.apply(deposit)).toEqualTypeOf<Promise<'booked'>>()
@@ -228,7 +239,11 @@ compiles('the functions of `allow` get the commands and queries of a defined mac
 })
 
 compiles('a function of `allow` tells its own commands from those of coordination', () => {
-  const node = raft({ id: 'a', machine: combine({ bank, ...coordination }, { main: 'bank' }) })
+  const node = raft({
+    id: 'a',
+    machine: combine({ bank, ...coordination }, { main: 'bank' }),
+    storage: memory(),
+  })
   void serveClients(node, {
     cluster: '',
     listen: '',
@@ -239,17 +254,21 @@ compiles('a function of `allow` tells its own commands from those of coordinatio
 })
 
 compiles('plain machines keep their types, and mocks need nothing new', async () => {
-  const node: RaftNode<number, string> = raft<number, number, string>({ id: 'a', machine: counter })
-  const own: NodeOf<typeof counter> = raft({ id: 'a', machine: counter })
+  const node: RaftNode<number, string> = raft<number, number, string>({
+    id: 'a',
+    machine: counter,
+    storage: memory(),
+  })
+  const own: NodeOf<typeof counter> = raft({ id: 'a', machine: counter, storage: memory() })
   expectTypeOf(own.apply(1)).toEqualTypeOf<Promise<string>>()
   expectTypeOf(own.state$).toEqualTypeOf<Observable<number>>()
   const notes = sqlite('', { apply: (_, text: string) => text.length, query: (_, n: 1) => [n] })
-  const durable: NodeOf<typeof notes> = raft({ id: 'a', machine: notes })
+  const durable: NodeOf<typeof notes> = raft({ id: 'a', machine: notes, storage: memory() })
   expectTypeOf(durable.apply('')).toEqualTypeOf<Promise<number>>()
   expectTypeOf(durable.read(1)).toEqualTypeOf<Promise<1[]>>()
   const plain: ReplicaOf<typeof counter> = await replica({ machine: counter, directory: '' })
   const servers: Cluster<number, string> = cluster(3, { machine: counter })
-  const both = raft({ id: 'a', machine: combine({ counter, ...coordination }) })
+  const both = raft({ id: 'a', machine: combine({ counter, ...coordination }), storage: memory() })
   expectTypeOf(both.apply(['counter', 1])).not.toEqualTypeOf<Promise<string>>()
   type Released = keyof ReplicaNode<never, never> | keyof Client<never, never, never, never>
   expectTypeOf<Extract<Released, 'read' | 'promises'>>().toBeNever()

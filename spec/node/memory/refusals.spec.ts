@@ -126,7 +126,7 @@ describe('while the application of a voter reports that it is full', () => {
 })
 
 it('a server that starts with `full$` refuses its first command', async () => {
-  const node = raft({ id: 'a', machine: counter, full$: of(true), log: false })
+  const node = raft({ id: 'a', machine: counter, full$: of(true), log: false, storage: memory() })
   const running = node.connect()
   onTestFinished(() => running.unsubscribe())
   await node.ready()
@@ -163,6 +163,7 @@ describe('a server whose heap fills', () => {
       heartbeat: 5,
       electionTimeout: [10, 20],
       log: false,
+      storage: memory(),
     })
     node.select((state) => state.counter!).subscribe((count) => (heap.puts = count))
     const running = node.connect()

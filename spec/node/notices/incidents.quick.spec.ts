@@ -41,6 +41,7 @@ function logOf(
     log,
     scheduler,
     turnScheduler: scheduler,
+    storage: memory(),
     ...options(scheduler),
   })
   if (meter) node.trace$.subscribe((item) => item.type === 'step' && meter.onStep(item.step))
@@ -119,7 +120,7 @@ it('a throw of apply gives a notice once a minute, and a metric', () => {
     expect.stringMatching(/`apply` threw "below\\nzero" at entry \d+$/),
     expect.stringMatching(/, and 2 more times since the last notice$/),
   ])
-  const node = raft({ id: 'a', machine })
+  const node = raft({ id: 'a', machine, storage: memory() })
   const counts: number[] = []
   node.status$.subscribe((status) =>
     counts.push(meter.read(status, node.callCounts(), 0, 0).failedCommands),

@@ -65,6 +65,7 @@ describe('the option log', () => {
       scheduler: clock,
       turnScheduler: clock,
       log: told(heard),
+      storage: memory(),
     })
     const settle = { applied: () => undefined, failed: () => undefined }
     node.submit(1, settle, { ordered: true })
@@ -86,6 +87,7 @@ describe('the option log', () => {
       scheduler: clock,
       turnScheduler: clock,
       log: told(heard),
+      storage: memory(),
     })
     node.submit(1, { applied: () => undefined, failed: () => undefined }, { ordered: true })
     clock.schedule(() => node.connect(), 500)
@@ -165,7 +167,7 @@ describe('warnings', () => {
   it('warnings go to stderr unless the program sets the option log', () => {
     const written = vi.spyOn(console, 'warn').mockImplementation(() => undefined)
     for (const log of [undefined, false as const, () => undefined]) {
-      const node = raft({ id: 'a', machine, ...(log !== undefined && { log }) })
+      const node = raft({ id: 'a', machine, storage: memory(), ...(log !== undefined && { log }) })
       node.connect().unsubscribe()
       node.connect()
     }

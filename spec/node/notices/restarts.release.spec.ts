@@ -56,7 +56,7 @@ const serverOf = (
 
 async function tutorial(place: Place): Promise<Server> {
   const node = await kept(replica({ ...place, machine: seats }))
-  node.consume('tickets', () => {}, { results: true }).subscribe()
+  node.consume('tickets', () => {}, { after: 0, results: true }).subscribe()
   node.select((all) => all.size).subscribe()
   return serverOf(node, () => node.apply(BOOK))
 }

@@ -30,7 +30,15 @@ function noticesOf(options: Options, act?: Act) {
   const at = (ms: number, run: () => void): void => void scheduler.schedule(run, ms)
   const [logged, traced]: [Notice[], Notice[]] = [[], []]
   const log = (notice: Notice): void => void logged.push(notice)
-  const node = raft({ id: 'a', machine, log, scheduler, turnScheduler: scheduler, ...options })
+  const node = raft({
+    id: 'a',
+    machine,
+    log,
+    scheduler,
+    turnScheduler: scheduler,
+    storage: memory(),
+    ...options,
+  })
   node.trace$.subscribe({
     next: (trace) => void (trace.type === 'notice' && traced.push(trace)),
     error: () => undefined,
@@ -104,7 +112,7 @@ describe.each<[code: string, level: string, options: () => Options, act?: Act]>(
     'warn',
     () => ({}),
     (node, at) => {
-      node.consume('mailer', () => throwError(() => new Error('refused'))).subscribe()
+      node.consume('mailer', () => throwError(() => new Error('refused')), { after: 0 }).subscribe()
       submit('a')(node, at)
     },
   ],

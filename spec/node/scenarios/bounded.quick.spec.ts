@@ -4,6 +4,7 @@ import { ConfigError, NotLeader, Stopped } from '../../../lib/protocol/errors.ts
 import type { Consistency } from '../../../lib/types/node.ts'
 import { appliedBy, journal, marbles, three, write } from './support.ts'
 import { raft } from '../../support/standIn.ts'
+import { memory } from 'rxraft/storage/memory'
 
 const groups = { p: [['b']], h: undefined }
 
@@ -120,7 +121,7 @@ it.each([
   [{ atLeast: 1.5 }],
   [{ atLeast: 1, within: 1 }],
 ])('an invalid consistency is refused at once: %j', (consistency) => {
-  const node = raft({ id: 'a', machine: journal })
+  const node = raft({ id: 'a', machine: journal, storage: memory() })
   const ask = () => node.query('all', { consistency: consistency as Consistency })
   expect(ask).toThrow(ConfigError)
   expect(ask).toThrow(/^consistency is .* it should be 'linearizable', 'stale', /)

@@ -6,6 +6,7 @@ import type { NodeId } from '../../../lib/protocol/types.ts'
 import type { Consistency } from '../../../lib/types/node.ts'
 import { journal, three as cluster, write } from './support.ts'
 import { raft } from '../../support/standIn.ts'
+import { memory } from 'rxraft/storage/memory'
 
 /** Starts three servers with `x` and `y`, and restarts all of them at once. */
 function afterPowerLoss() {
@@ -67,7 +68,7 @@ describe.each<Consistency>(['stale', { atLeast: 0 }])(
 )
 
 it('a new cluster of one server answers a stale query with its empty state', async () => {
-  const node = raft({ id: 'a', machine: journal })
+  const node = raft({ id: 'a', machine: journal, storage: memory() })
   const running = node.connect()
   expect(await firstValueFrom(node.query('all', { consistency: 'stale' }))).toBe('')
   running.unsubscribe()

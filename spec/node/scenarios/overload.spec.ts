@@ -90,7 +90,7 @@ describe('a loop that proposes without waiting', () => {
     const results: unknown[] = []
     let refused = 0
     once((_, scheduler) => {
-      const node = raft({ ...alone, scheduler, turnScheduler: scheduler })
+      const node = raft({ storage: memory(), ...alone, scheduler, turnScheduler: scheduler })
       const count = { applied: () => results.push('applied'), failed: () => refused++ }
       const running = node.connect()
       const submitAll = (): void => {
@@ -114,7 +114,7 @@ describe('a loop that proposes without waiting', () => {
   it('gets Overloaded from propose(), and a retry succeeds [bug 52]', () => {
     const ends: string[] = []
     once((_, scheduler) => {
-      const node = raft({ ...alone, scheduler, turnScheduler: scheduler })
+      const node = raft({ storage: memory(), ...alone, scheduler, turnScheduler: scheduler })
       const running = node.connect()
       const proposeAll = (): void => {
         for (let i = 0; i < 30; i++) {

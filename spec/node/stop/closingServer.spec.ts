@@ -3,6 +3,7 @@ import { createServer, Server } from 'node:http'
 import { connect, type AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { raft } from 'rxraft'
+import { memory } from 'rxraft/storage/memory'
 import { VirtualClock } from '../../../tools/simulator/time/virtualClock.ts'
 import { expect, it, onTestFinished } from 'vitest'
 
@@ -17,7 +18,7 @@ it.each([
   async (_, close) => {
     const methods = { ...Server.prototype }
     const clock = new VirtualClock()
-    const node = raft({ id: 'a', machine, log: false, scheduler: clock })
+    const node = raft({ id: 'a', machine, log: false, scheduler: clock, storage: memory() })
     const running = node.connect()
     onTestFinished(() => running.unsubscribe())
     const server = createServer({ keepAliveTimeout: 600_000 }, (_, response) =>

@@ -96,7 +96,7 @@ it('a stop ends by its deadline without a majority, and with a storage that neve
 })
 
 it('a node that is stopped before its start never starts', async () => {
-  const node = raft({ id: 'a', machine, log: false })
+  const node = raft({ id: 'a', machine, log: false, storage: memory() })
   await expect(node.stop({ timeout: -1 })).rejects.toThrow(/timeout/)
   await node.stop()
   expect(node.connect().closed).toBe(true)

@@ -7,6 +7,7 @@ import fastify from 'fastify'
 import { map, noop, timer, type Observable } from 'rxjs'
 import { combine, raft } from 'rxraft'
 import { coordinate, coordination } from 'rxraft/coordination'
+import { memory } from 'rxraft/storage/memory'
 import { expect, it, onTestFinished } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
 import { authority } from '../../adapters/transport/certificates.ts'
@@ -46,7 +47,7 @@ it.each(['task', 'consumer'])('live views go on while the Observable of a %s wor
   const { a, clock, write, pass } = bank()
   const work = () => timer(3_000, clock)
   if (worker === 'task') a.onStop(work)
-  else collect(a.consume('mailer', work))
+  else collect(a.consume('mailer', work, { after: 0 }))
   write([1])
   const isOver = watch(a.state$)
   a.onStop(() => new Promise(noop))
@@ -58,7 +59,7 @@ it.each(['task', 'consumer'])('live views go on while the Observable of a %s wor
 })
 
 it('the views of coordination complete too, and a call waits on for its job', async () => {
-  const node = raft({ id: 'a', machine: combine(coordination), log: false })
+  const node = raft({ id: 'a', machine: combine(coordination), log: false, storage: memory() })
   node.connect()
   const shared = coordinate(node)
   const queue = shared.queue('mails')
@@ -83,7 +84,12 @@ it('the views of coordination complete too, and a call waits on for its job', as
 
 it('server-sent events hold up no stop, if their responses end as the guide shows', async () => {
   const codes: string[] = []
-  const node = raft({ id: 'a', machine: account, log: ({ code }) => codes.push(code) })
+  const node = raft({
+    id: 'a',
+    machine: account,
+    log: ({ code }) => codes.push(code),
+    storage: memory(),
+  })
   node.connect()
   const server = createServer(({ url }, response) => {
     response.writeHead(200, { 'content-type': 'text/event-stream', connection: 'close' })
@@ -114,7 +120,12 @@ it('server-sent events hold up no stop, if their responses end as the guide show
 
 it('a kept connection of Fastify holds up no stop, with the tasks that the guide shows', async () => {
   const codes: string[] = []
-  const node = raft({ id: 'a', machine: account, log: ({ code }) => codes.push(code) })
+  const node = raft({
+    id: 'a',
+    machine: account,
+    log: ({ code }) => codes.push(code),
+    storage: memory(),
+  })
   node.connect()
   const app = fastify()
   let stopped: Promise<void> | undefined
@@ -136,7 +147,12 @@ it('a kept connection of Fastify holds up no stop, with the tasks that the guide
 
 it('neither an unused connection nor a WebSocket holds up a stop, with the tasks that the guide shows', async () => {
   const codes: string[] = []
-  const node = raft({ id: 'a', machine: account, log: ({ code }) => codes.push(code) })
+  const node = raft({
+    id: 'a',
+    machine: account,
+    log: ({ code }) => codes.push(code),
+    storage: memory(),
+  })
   node.connect()
   const server = createServer()
   node.onStop(() => server.close())
@@ -158,7 +174,12 @@ it('neither an unused connection nor a WebSocket holds up a stop, with the tasks
 
 it('a stop ends a connection that has begun no TLS handshake, and lets a request finish', async () => {
   const codes: string[] = []
-  const node = raft({ id: 'a', machine: account, log: ({ code }) => codes.push(code) })
+  const node = raft({
+    id: 'a',
+    machine: account,
+    log: ({ code }) => codes.push(code),
+    storage: memory(),
+  })
   node.connect()
   const { cert, key } = authority().issue(['raft://rxraft/a']) as { cert: string; key: string }
   const server = createSecureServer({ cert, key })

@@ -6,6 +6,7 @@ import { concatMap, firstValueFrom, NEVER, noop, Subject, timer, VirtualTimeSche
 import { combine, raft } from 'rxraft'
 import { admin } from 'rxraft/admin'
 import { coordinate, coordination } from 'rxraft/coordination'
+import { memory } from 'rxraft/storage/memory'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { account, bank, brief, collect } from '../streams/support.ts'
 
@@ -63,6 +64,7 @@ it('a stop names the workers, locks and tasks that it could not finish', () => {
     scheduler,
     turnScheduler: scheduler,
     log: ({ message }) => messages.push(message),
+    storage: memory(),
   })
   node.connect()
   const mails = coordinate(node).queue('mails')
@@ -85,8 +87,8 @@ it('a leader with long work lets the next one continue its consumer, after the c
   const { servers, a, clock, write, pass } = bank()
   const handle = () => timer(400, clock).pipe(concatMap(() => a.propose(10)))
   const handled = [
-    collect(a.consume('mailer', handle), brief),
-    collect(servers.node('b').consume('mailer', noop), brief),
+    collect(a.consume('mailer', handle, { after: 0 }), brief),
+    collect(servers.node('b').consume('mailer', noop, { after: 0 }), brief),
   ]
   a.onStop(() => NEVER)
   write([1])
@@ -102,14 +104,14 @@ it('a node that has ended waits for no task, and a task must be a function', asy
   crash('a')
   expect(task).not.toHaveBeenCalled()
   expect(() => a.onStop({} as never)).toThrow(/onStop.*a function/)
-  const node = raft({ id: 'a', machine: account })
+  const node = raft({ id: 'a', machine: account, storage: memory() })
   node.onStop(task)
   await node.stop({ timeout: 2 ** 31 - 1 })
   expect(task).toHaveBeenCalledOnce()
 })
 
 it('a stop waits for a closing server and its kept connections, unready, and closes the port of admin last', async () => {
-  const node = raft({ id: 'a', machine: account })
+  const node = raft({ id: 'a', machine: account, storage: memory() })
   node.connect()
   const agent = new Agent({ keepAlive: true, maxSockets: 1 })
   onTestFinished(() => agent.destroy())
@@ -150,14 +152,20 @@ it('a stop waits for a closing server and its kept connections, unready, and clo
 it('a node listens for signals only while it runs, and refuses a wrong `handleSignals`', () => {
   const count = () => process.listenerCount('SIGTERM') + process.listenerCount('SIGINT')
   const before = count()
-  const node = raft({ id: 'a', machine: account, handleSignals: true, log: false })
+  const node = raft({
+    id: 'a',
+    machine: account,
+    handleSignals: true,
+    log: false,
+    storage: memory(),
+  })
   expect(count()).toBe(before)
   const running = node.connect()
   expect(count()).toBe(before + 2)
   running.unsubscribe()
   node.connect()
   expect(count()).toBe(before)
-  expect(() => raft({ id: 'a', machine: account, handleSignals: 'yes' as never })).toThrow(
-    /handleSignals.*true, false or a function/,
-  )
+  expect(() =>
+    raft({ id: 'a', machine: account, handleSignals: 'yes' as never, storage: memory() }),
+  ).toThrow(/handleSignals.*true, false or a function/)
 })

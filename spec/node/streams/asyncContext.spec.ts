@@ -39,7 +39,7 @@ it("no handler or subscriber of a reducer runs in another caller's context", asy
     query: (table: Table<string, number>) => table.size,
   }
   const machine = combine({ seats, ...coordination }, { main: 'seats' })
-  const node = raft({ id: 'a', machine, log: false })
+  const node = raft({ id: 'a', machine, log: false, storage: memory() })
   tenant.run('start', () => node.connect())
   await node.ready()
   const rows = rowsOf(node.select((state) => state.seats))
@@ -53,7 +53,7 @@ it("no handler or subscriber of a reducer runs in another caller's context", asy
     watch(`changes ${n}`, () => rows.changes$)
     watch(`commits ${n}`, () => node.commits$)
     watch(`follow ${n}`, (note) => node.follow().run(gate(note)))
-    watch(`consume ${n}`, (note) => node.consume(`mailer${n}`, gate(note)))
+    watch(`consume ${n}`, (note) => node.consume(`mailer${n}`, gate(note), { after: 0 }))
     watch(`worker ${n}`, (note) => queue(`q${n}`).work(note))
     watch(`schedule ${n}`, (note) => schedule(`s${n}`, '* * * * * *').pipe(tap(note)))
     tenant.run(`task ${n}`, () => node.onStop(note(`task ${n}`)))
@@ -99,7 +99,7 @@ it("no reader of a database runs in another caller's context", async () => {
 
 it("a call that times out does so in no other caller's context", async () => {
   const { tenant, strangers, watch } = witness()
-  const node = raft({ id: 'a', machine: account, log: false })
+  const node = raft({ id: 'a', machine: account, log: false, storage: memory() })
   tenant.run('start', () => node.connect())
   const late$ = node.query('digits', { consistency: { atLeast: 99 }, timeout: 1 })
   for (const name of ['ada', 'bob']) watch(name, () => late$)
@@ -111,7 +111,7 @@ it("a call that times out does so in no other caller's context", async () => {
 it('a context that a handler enters lasts for its own work, and does not reach the next call', async () => {
   const { tenant } = witness()
   const machine = combine({ account, ...coordination }, { main: 'account' })
-  const node = raft({ id: 'a', machine, log: false })
+  const node = raft({ id: 'a', machine, log: false, storage: memory() })
   node.connect()
   await node.ready()
   const queue = coordinate(node).queue('q')
@@ -124,7 +124,7 @@ it('a context that a handler enters lasts for its own work, and does not reach t
     of(0).pipe(tap(() => stores.add(`${name} ends as ${tenant.getStore()}`)))
   const users = {
     follow: (handle: () => unknown) => node.follow({ after: 0 }).run(handle),
-    consume: (handle: () => unknown) => node.consume('mailer', handle),
+    consume: (handle: () => unknown) => node.consume('mailer', handle, { after: 0 }),
     work: (handle: () => unknown) => queue.work(handle),
   }
   for (const [name, use] of Object.entries(users)) {

@@ -19,7 +19,7 @@ it('a consumer handles a command that failed on its leader alone', () => {
   for (const id of servers.ids)
     servers
       .node(id)
-      .consume('mailer', ({ command }) => handled.push(command))
+      .consume('mailer', ({ command }) => handled.push(command), { after: 0 })
       .subscribe()
   write([1, 2, 3])
   pass(3000)
@@ -29,7 +29,7 @@ it('a consumer handles a command that failed on its leader alone', () => {
 it('a consumer passes a failed command when no other server with a state runs', () => {
   const { a, crash, write, pass } = bank({ witnesses: ['c'] })
   const handled: number[] = []
-  a.consume('mailer', ({ command }) => handled.push(command)).subscribe()
+  a.consume('mailer', ({ command }) => handled.push(command), { after: 0 }).subscribe()
   crash('b')
   pass(1000)
   write([1, -9, 3])
@@ -45,7 +45,7 @@ it('a requested snapshot waits for the save of the commits that a consumer still
       memory(),
     )
   const { a, write, pass } = bank({ storage: disk })
-  a.consume('mailer', () => NEVER).subscribe()
+  a.consume('mailer', () => NEVER, { after: 0 }).subscribe()
   pass()
   isStalled = true
   write([1])

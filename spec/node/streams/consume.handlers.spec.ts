@@ -6,7 +6,9 @@ import { bank, collect } from './support.ts'
 function withHandlers() {
   const world = bank()
   const ends: (() => void)[] = []
-  const handled$ = world.a.consume('mailer', () => new Promise<void>((end) => ends.push(end)))
+  const handled$ = world.a.consume('mailer', () => new Promise<void>((end) => ends.push(end)), {
+    after: 0,
+  })
   const first = handled$.subscribe()
   world.write([1])
   const codes = () => world.notices.map(({ code }) => code)
@@ -61,14 +63,18 @@ describe('a handler whose subscription has ended', () => {
 it('a handler that subscribes again is not called from within itself', () => {
   const { a, write } = bank()
   const events: string[] = []
-  const handled$ = a.consume('mailer', () => {
-    events.push('begin')
-    if (events.length === 1) {
-      first.unsubscribe()
-      handled$.subscribe()
-    }
-    events.push('end')
-  })
+  const handled$ = a.consume(
+    'mailer',
+    () => {
+      events.push('begin')
+      if (events.length === 1) {
+        first.unsubscribe()
+        handled$.subscribe()
+      }
+      events.push('end')
+    },
+    { after: 0 },
+  )
   const first = handled$.subscribe()
   write([1])
   expect(events).toEqual(['begin', 'end', 'begin', 'end'])
@@ -76,8 +82,10 @@ it('a handler that subscribes again is not called from within itself', () => {
 
 it('the next leader repeats the commit of a handler that has awaited the stop', async () => {
   const { a, servers, write, notices } = bank()
-  a.consume('retire', async () => void (await a.stop({ timeout: 1000 }))).subscribe()
-  const next = ['b', 'c'].map((id) => collect(servers.node(id).consume('retire', noop)))
+  a.consume('retire', async () => void (await a.stop({ timeout: 1000 })), { after: 0 }).subscribe()
+  const next = ['b', 'c'].map((id) =>
+    collect(servers.node(id).consume('retire', noop, { after: 0 })),
+  )
   write([1])
   await servers.advance(2000, 50)
   expect(next.flat()).toMatchObject([{ command: 1 }])

@@ -3,64 +3,47 @@ import { expect, it } from 'vitest'
 import { combine, partsOf, type ConsumeOptions } from '../../../node/main.ts'
 import { account, bank, brief, collect } from './support.ts'
 
-type World = ReturnType<typeof bank>
-
-const warnings = ({ notices }: World) =>
-  notices.flatMap(({ code, message }) => (code === 'consumer-history' ? message : []))
-
-const mailer = ({ servers }: World, options: ConsumeOptions = {}) =>
+const mailer = ({ servers }: ReturnType<typeof bank>, options: ConsumeOptions) =>
   collect(
     servers.watch('a', (node) => node.consume('mailer', noop, options)),
     brief,
   )
 
-it.each<[ConsumeOptions, number[], number]>([
-  [{}, [1, 2, 3], 1],
-  [{ results: true }, [1, 2, 3], 1],
-  [{ after: 0 }, [1, 2, 3], 0],
-  [{ after: 'now' }, [3], 0],
-])(
-  'a new consumer with %o handles %o of a history, with %i warnings',
-  (options, handled, count) => {
-    const world = bank({ ids: ['a'] })
-    world.write([1, 2])
-    const sent = mailer(world, options)
-    world.pass()
-    world.write([3])
-    world.restart('a')
-    world.pass()
-    expect([sent, warnings(world).length]).toEqual([handled, count])
-  },
-)
-
-it('a consumer that a deploy adds warns, though it subscribes before the replay', () => {
+it.each<[ConsumeOptions, number[]]>([
+  [{ after: 0 }, [1, 2, 3]],
+  [{ after: 0, results: true }, [1, 2, 3]],
+  [{ after: 'now' }, [3]],
+])('a new consumer with %o handles %o of a history', (options, handled) => {
   const world = bank({ ids: ['a'] })
   world.write([1, 2])
-  world.restart('a')
-  mailer(world)
+  const sent = mailer(world, options)
   world.pass()
-  expect(warnings(world)).toEqual([expect.stringMatching(/"mailer".*'now'.*{ after: 0 }/)])
+  world.write([3])
+  world.restart('a')
+  world.pass()
+  expect(sent).toEqual(handled)
 })
 
-it('a consumer of the first day never warns, also with a backlog after a restart', () => {
+it.each([0, 'now'] as const)('a consumer that has run goes on where it was, with %j', (after) => {
   const world = bank({ ids: ['a'] })
-  const first = world.a.consume('mailer', noop).subscribe()
+  const first = world.a.consume('mailer', noop, { after: 0 }).subscribe()
   world.write([1])
   first.unsubscribe()
   world.write([2])
   world.restart('a')
-  const sent = mailer(world)
+  const sent = mailer(world, { after })
   world.pass()
-  expect([sent, warnings(world)]).toEqual([[2], []])
+  expect(sent).toEqual([2])
 })
 
-it('the consumer of a part warns only of the history of that part', () => {
-  const machine = combine({ old: account, added: account }, { main: 'old' })
-  const world = bank({ machine: machine as never })
-  world.write([1])
-  const parts = partsOf(world.a as never, machine)
-  for (const name of ['old', 'added'] as const) collect(parts[name].consume(name, noop))
-  void parts.added.apply(1)
-  world.pass()
-  expect(warnings(world)).toEqual([expect.stringContaining('"old"')])
-})
+it.each([undefined, {}, { results: true }, { after: undefined }])(
+  'a consumer with the options %j is told to say where it begins, also that of a part',
+  (options) => {
+    const machine = combine({ old: account, added: account }, { main: 'old' })
+    const { a } = bank({ machine: machine as never })
+    for (const source of [a, partsOf(a as never, machine).added])
+      expect(() => source.consume('mailer', noop, options as never)).toThrow(
+        /^after is undefined.*`{ after: 'now' }`.*`{ after: 0 }`/,
+      )
+  },
+)

@@ -14,7 +14,7 @@ describe.each(['node', 'part'])('a consumer of a %s that is behind', (owner) => 
     const limits = { snapshotEntries: 3, snapshotTailBytes: 0, maxConsumerLagBytes: 1000 }
     const { a, write, pass, run } = bank({ ...limits, machine: machine as never })
     const source = owner === 'node' ? a : partsOf(a as never, machine).account
-    const mailer$: Commits = source.consume('mailer', noop)
+    const mailer$: Commits = source.consume('mailer', noop, { after: 0 })
     mailer$.subscribe().unsubscribe()
     write(upTo(12))
     pass()
@@ -63,6 +63,6 @@ describe.each(['node', 'part'])('a consumer of a %s that is behind', (owner) => 
 })
 
 it('the pipe of a consumer returns what its operator makes', () => {
-  const mailer$ = bank().a.consume('mailer', noop)
+  const mailer$ = bank().a.consume('mailer', noop, { after: 0 })
   expect('connect' in mailer$.pipe((it) => connectable(it))).toBe(true)
 })

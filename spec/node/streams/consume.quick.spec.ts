@@ -11,12 +11,12 @@ const SHORT_LOG = { snapshotEntries: 3, snapshotTailBytes: 0 }
 const mailer = (
   { servers }: ReturnType<typeof bank>,
   handle: () => unknown = noop,
-  options: ConsumeOptions = {},
+  options: Partial<ConsumeOptions> = {},
 ) =>
   collect(
     merge(
       ...servers.ids.map((id) =>
-        servers.watch(id, (node) => node.consume('mailer', handle, options)),
+        servers.watch(id, (node) => node.consume('mailer', handle, { after: 0, ...options })),
       ),
     ),
     brief,
@@ -61,7 +61,7 @@ it('a leader that stops finishes the commit in hand, so the next one repeats not
 
 it('idle consumers write nothing to the log', () => {
   const { a, write, pass, clock } = bank()
-  for (const ms of upTo(3)) collect(a.consume(`every/${ms}`, () => timer(ms, clock)))
+  for (const ms of upTo(3)) collect(a.consume(`every/${ms}`, () => timer(ms, clock), { after: 0 }))
   write([1, 2])
   pass()
   const indexes = collect(a.status$, ({ lastIndex }) => lastIndex)
@@ -97,23 +97,23 @@ it('the log quotes only the beginning of a huge error of a handler', () => {
 
 it('a server that joins while the consumer is stuck can take over its work', () => {
   const { a, servers, write, run } = bank({ ...SHORT_LOG, joining: ['d'] })
-  collect(a.consume('mailer', ({ command }) => (command > 4 ? NEVER : of(0))))
+  collect(a.consume('mailer', ({ command }) => (command > 4 ? NEVER : of(0)), { after: 0 }))
   write(upTo(12))
   run(a.change({ voters: ['d'] }))
-  const sent = collect(servers.node('d').consume('mailer', noop), brief)
+  const sent = collect(servers.node('d').consume('mailer', noop, { after: 0 }), brief)
   run(a.transfer('d'))
   expect(sent).toEqual(upTo(12).slice(4))
 })
 
 it('a requested snapshot does not wait for a consumer, and keeps its commits over a restart', () => {
   const { a, servers, write, restart, pass } = bank({ ids: ['a'], ...SHORT_LOG })
-  collect(a.consume('mailer', ({ command }) => (command > 2 ? NEVER : of(0))))
+  collect(a.consume('mailer', ({ command }) => (command > 2 ? NEVER : of(0)), { after: 0 }))
   write(upTo(9))
   const taken = collect(a.snapshot())
   pass()
   expect(taken).toEqual([expect.any(Number)])
   restart('a')
-  const sent = collect(servers.node('a').consume('mailer', noop), brief)
+  const sent = collect(servers.node('a').consume('mailer', noop, { after: 0 }), brief)
   pass()
   expect(sent).toEqual(upTo(9).slice(2))
 })
@@ -121,7 +121,7 @@ it('a requested snapshot does not wait for a consumer, and keeps its commits ove
 it('a consumer beyond maxConsumerLagBytes fails, and names the way on', () => {
   const { a, write, pass, clock, notices } = bank({ ...SHORT_LOG, maxConsumerLagBytes: 1000 })
   const sent = collect(
-    a.consume('mailer', () => timer(400, clock)),
+    a.consume('mailer', () => timer(400, clock), { after: 0 }),
     brief,
   )
   write(upTo(12))
@@ -149,7 +149,7 @@ it('a new consumer on a compacted log has to say where it begins', () => {
 
 it.each(['a', 'b'])('a consumer holds back compaction until %s forgets it', (id) => {
   const { a, servers, write, run } = bank(SHORT_LOG)
-  a.consume('mailer', noop).subscribe().unsubscribe()
+  a.consume('mailer', noop, { after: 0 }).subscribe().unsubscribe()
   write(upTo(9))
   const b = servers.node('b')
   expect(b.history(1)).toHaveLength(9)
@@ -160,13 +160,13 @@ it.each(['a', 'b'])('a consumer holds back compaction until %s forgets it', (id)
 
 it('consume refuses wrong arguments, and a second subscription of a name', () => {
   const { a } = bank()
-  expect(() => a.consume('"', noop)).toThrow(ConfigError)
-  expect(() => a.consume('mailer', undefined as never)).toThrow(ConfigError)
+  expect(() => a.consume('"', noop, { after: 0 })).toThrow(ConfigError)
+  expect(() => a.consume('mailer', undefined as never, { after: 0 })).toThrow(ConfigError)
   for (const options of [{ from: 1 }, { after: 'then' }, { retryDelay: 0 }]) {
     expect(() => a.consume('mailer', noop, options as never)).toThrow(ConfigError)
   }
   expect(collect(a.consume('mailer', noop, { after: 1000 }))).toEqual([expect.any(ConfigError)])
-  const mailer$ = a.consume('mailer', noop)
+  const mailer$ = a.consume('mailer', noop, { after: 0 })
   expect([collect(mailer$), collect(mailer$)]).toEqual([[], [expect.any(ConfigError)]])
 })
 
@@ -179,7 +179,7 @@ it('each attempt of a consumer gets the commit as it was, whatever a handler has
   const mail = ({ command, result }: { command: number[]; result: number[] }): void => {
     if (seen.push([command.pop(), result.pop()]) < 3) throw new Error('the mail server is down')
   }
-  collect(node.consume('mailer', mail, { results: true }))
+  collect(node.consume('mailer', mail, { after: 0, results: true }))
   servers.pass(500)
   collect(node.propose([1, 2]))
   servers.pass(2000)

@@ -87,7 +87,7 @@ it('a new consumer gets the context of old commits from the log', () => {
   node.upgrade().subscribe()
   servers.pass(500)
   write('b')
-  const commits = collect(node.consume('mailer', noop))
+  const commits = collect(node.consume('mailer', noop, { after: 0 }))
   servers.pass(100)
   expect(project(commits)).toEqual(collect(node.state$)[0])
 })

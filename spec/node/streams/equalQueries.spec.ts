@@ -5,6 +5,7 @@ import { fixQuery } from '../../../node/streams/queryKey.ts'
 import { raft } from '../../support/standIn.ts'
 import { HIDING_PLACES } from '../../support/hidingPlaces.ts'
 import { collect } from './support.ts'
+import { memory } from 'rxraft/storage/memory'
 
 // Two callers share a run only if their queries are equal in everything that a handler can see.
 
@@ -13,7 +14,14 @@ function serve(read: (query: never) => unknown) {
   const clock = new VirtualClock()
   const query = vi.fn((count: number, asked: unknown) => `${String(read(asked as never))} ${count}`)
   const machine = { initial: 0, apply: (count: number) => [count + 1, 0] as const, query }
-  const node = raft({ id: 'a', machine, scheduler: clock, turnScheduler: clock, strict: false })
+  const node = raft({
+    id: 'a',
+    machine,
+    scheduler: clock,
+    turnScheduler: clock,
+    strict: false,
+    storage: memory(),
+  })
   node.connect()
   const pass = () => clock.runUntil(clock.now() + 2_000)
   const write = () => (node.submit(0, { applied() {}, failed() {} }), pass())

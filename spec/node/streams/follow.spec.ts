@@ -10,6 +10,7 @@ import { cluster } from '../../../extensions/testing/cluster.ts'
 import { raft, catchUp } from '../../support/standIn.ts'
 import { withoutCommitNews } from '../../support/withoutCommitNews.ts'
 import { positionsOf } from '../../support/positions.ts'
+import { memory } from 'rxraft/storage/memory'
 
 const marks = ({ command, ok, isReplay }: Commit<number>) => [command, ok, isReplay]
 
@@ -163,7 +164,7 @@ describe('follow', () => {
 
 describe('for await', () => {
   function start(codec = msgpack<number>()) {
-    const node = raft({ id: 'a', machine: account, codec })
+    const node = raft({ id: 'a', machine: account, codec, storage: memory() })
     const running = node.connect()
     onTestFinished(() => running.unsubscribe())
     return { node, running }
@@ -239,7 +240,9 @@ describe('live views', () => {
       expectObservable(
         a.follow().pipe(map((event) => (event.type === 'reset' ? 'r' : event.command))),
       ).toBe(events)
-      expectObservable(a.consume('slow', () => timer(2)).pipe(map(brief))).toBe(consumed)
+      expectObservable(a.consume('slow', () => timer(2), { after: 0 }).pipe(map(brief))).toBe(
+        consumed,
+      )
       writeWords(servers, 'a', words$)
       servers.connect(end$)
     })
@@ -249,7 +252,13 @@ describe('live views', () => {
 it.each([undefined, 'left'] as const)('a part has streams of its own (main: %s)', async (main) => {
   const world = new Servers()
   const machine = combine({ left: account, right: account }, main && { main })
-  const node = raft({ id: 'a', machine, scheduler: world.clock, turnScheduler: world.clock })
+  const node = raft({
+    id: 'a',
+    machine,
+    scheduler: world.clock,
+    turnScheduler: world.clock,
+    storage: memory(),
+  })
   const { left, right } = partsOf(node, machine)
   const handled: number[] = []
   const seen = [
@@ -259,7 +268,7 @@ it.each([undefined, 'left'] as const)('a part has streams of its own (main: %s)'
     collect(left.follow(), brief),
     collect(left.follow({ query: 'digits' }), brief),
     collect(
-      left.consume('left', ({ command }) => handled.push(command)),
+      left.consume('left', ({ command }) => handled.push(command), { after: 0 }),
       brief,
     ),
   ]
@@ -299,7 +308,7 @@ describe('a durable machine', () => {
     const server = world.add().start(() => ({
       apply: (entries) => entries.map(() => ({ ok: false, error: 'refused' })),
     }))
-    collect(server.node.consume('mailer', noop))
+    collect(server.node.consume('mailer', noop, { after: 0 }))
     await world.settle(server.node.ready())
     await world.advance(10)
     server.node.submit(append('x'), { applied: noop, failed: noop })

@@ -4,6 +4,7 @@ import { combine, partsOf } from '../../../node/main.ts'
 import { Servers } from '../machines/durable/support.ts'
 import { account, bank, brief, collect, upTo } from './support.ts'
 import { raft } from '../../support/standIn.ts'
+import { memory } from 'rxraft/storage/memory'
 
 const warningsIn = ({ notices }: ReturnType<typeof bank>): string[] =>
   notices.flatMap(({ level, message }) => (level === 'warn' ? message : []))
@@ -71,7 +72,14 @@ describe('a node that stops while it is followed', () => {
     const codes: string[] = []
     const { clock: scheduler } = world
     const log = ({ code }: { code: string }) => codes.push(code)
-    const node = raft({ id: 'a', machine, scheduler, turnScheduler: scheduler, log })
+    const node = raft({
+      id: 'a',
+      machine,
+      scheduler,
+      turnScheduler: scheduler,
+      log,
+      storage: memory(),
+    })
     const { left } = partsOf(node, machine)
     node.connect()
     for (const feed$ of [node.follow(), left.follow()])

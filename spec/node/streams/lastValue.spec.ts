@@ -1,5 +1,6 @@
 import { asapScheduler, asyncScheduler, map, noop, tap, type Observable } from 'rxjs'
 import { combine, partsOf, raft } from 'rxraft'
+import { memory } from 'rxraft/storage/memory'
 import { rowsOf, Table } from 'rxraft/table'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { createWorld, record } from '../../extensions/coordination/world.ts'
@@ -109,6 +110,7 @@ it('select emits the last state before the end of a single server, which answers
     turnScheduler: asapScheduler,
     proposeTimeout: Infinity,
     log: false,
+    storage: memory(),
   })
   const running = node.connect()
   await node.apply(1)
@@ -186,7 +188,7 @@ it.each(['a', 'b'] as const)(
 )
 
 it('a loop over follow gets every commit before a stop ends it, though that takes many turns', async () => {
-  const node = raft({ id: 'a', machine: account, log: false })
+  const node = raft({ id: 'a', machine: account, log: false, storage: memory() })
   node.connect()
   await Promise.all(Array.from({ length: 3_000 }, () => node.apply(1)))
   let count = 0

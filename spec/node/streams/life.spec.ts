@@ -93,7 +93,9 @@ it('a consumer lives as its pure machine says, whatever its handler, its process
       return (inHand$ = new Subject())
     }
     const handled = collect(
-      servers.watch('a', (node) => node.consume('mailer', handle, { retryDelay: RETRY_MS })),
+      servers.watch('a', (node) =>
+        node.consume('mailer', handle, { after: 0, retryDelay: RETRY_MS }),
+      ),
       ({ command }) => command,
     )
     for (const act of script) {
@@ -190,7 +192,9 @@ it.each([
       return NEVER
     }
     const consume = (name: string) =>
-      servers.watch('a', (node) => node.consume(name, ({ command }) => handle(name, command)))
+      servers.watch('a', (node) =>
+        node.consume(name, ({ command }) => handle(name, command), { after: 0 }),
+      )
     merge(...names.map(consume)).subscribe()
     for (let i = 0; i < elections; i++) {
       write([1])
@@ -210,7 +214,8 @@ it.each([
 
 it('a leader that lives on with a promise that never settles counts as no death', () => {
   const { servers, write, run, pass } = bank()
-  for (const id of servers.ids) collect(servers.node(id).consume('mailer', () => new Promise(noop)))
+  for (const id of servers.ids)
+    collect(servers.node(id).consume('mailer', () => new Promise(noop), { after: 0 }))
   write([1])
   for (const [from, to] of ['ab', 'bc', 'ca', 'ab', 'bc']) run(servers.node(from!).transfer(to))
   pass(31_000)

@@ -18,6 +18,7 @@ describe('a consumer with results', () => {
     const world = bank()
     world.write([1, 2])
     const stuck$ = world.a.consume('mailer', ({ result }) => (result > 1 ? NEVER : of(0)), {
+      after: 0,
       results: true,
     })
     const first = collect(stuck$, resultOf)
@@ -27,7 +28,7 @@ describe('a consumer with results', () => {
     world.pass()
     world.run(world.a.transfer('b'))
     const later = collect(
-      world.servers.node('b').consume('mailer', noop, { results: true }),
+      world.servers.node('b').consume('mailer', noop, { after: 0, results: true }),
       resultOf,
     )
     world.pass()
@@ -82,7 +83,9 @@ describe('a consumer with results', () => {
     world.restart('a')
     world.pass()
     world.run(world.servers.node(leaderOf(world)).transfer('a'))
-    const sent = collect(world.servers.node('a').consume('mailer', noop, { results: true }))
+    const sent = collect(
+      world.servers.node('a').consume('mailer', noop, { after: 0, results: true }),
+    )
     expect(sent).toEqual([expect.any(ConsumerBehind)])
     expect(String(sent[0])).toMatch(
       /results of the entries.*{ after: \d+ } or with .*resumeConsumer/,
@@ -104,14 +107,14 @@ describe('a consumer with results', () => {
       decode: (bytes: Uint8Array) => bytes[0]!,
     }
     const world = bank({ ids: ['a'], codec })
-    world.a.consume('mailer', noop).subscribe().unsubscribe()
+    world.a.consume('mailer', noop, { after: 0 }).subscribe().unsubscribe()
     world.write(upTo(50))
     world.run(world.a.snapshot())
     world.restart('a')
     const a = world.servers.node('a')
     world.pass()
     expect(a.consumerStatus()).toMatchObject([{ lag: 50, state: 'running' }])
-    const sent = collect(a.consume('mailer', noop, { results: true }), resultOf)
+    const sent = collect(a.consume('mailer', noop, { after: 0, results: true }), resultOf)
     world.pass()
     expect(sent).toEqual(upTo(50).map((n) => (n * (n + 1)) / 2))
     expect(a.consumerStatus()).toMatchObject([{ lag: 0 }])
@@ -122,7 +125,7 @@ describe('a consumer that lacks commits', () => {
   const LIMITED = { ...SHORT_LOG, maxConsumerLagBytes: 1000 }
 
   function fallBehind(world: World): void {
-    world.a.consume('mailer', noop).subscribe().unsubscribe()
+    world.a.consume('mailer', noop, { after: 0 }).subscribe().unsubscribe()
     world.write(upTo(12))
     world.pass()
   }
@@ -139,7 +142,7 @@ describe('a consumer that lacks commits', () => {
     fallBehind(world)
     const sent: number[] = []
     world.notices.length = 0
-    world.a.consume('mailer', noop).subscribe(({ command }) => sent.push(command))
+    world.a.consume('mailer', noop, { after: 0 }).subscribe(({ command }) => sent.push(command))
     world.pass()
     expect([sent, codes(world)]).toEqual([[], ['consumer-behind']])
     skipWhatIsLost(world)
@@ -152,9 +155,11 @@ describe('a consumer that lacks commits', () => {
     const world = bank({ ...LIMITED, machine: machine as never })
     fallBehind(world)
     const part = partsOf(world.a as never, machine).account
-    expect(collect(part.consume('mailer', noop))).toEqual([expect.any(ConsumerBehind)])
+    expect(collect(part.consume('mailer', noop, { after: 0 }))).toEqual([
+      expect.any(ConsumerBehind),
+    ])
     const sent: number[] = []
-    part.consume('mailer', noop).subscribe(({ command }) => sent.push(command))
+    part.consume('mailer', noop, { after: 0 }).subscribe(({ command }) => sent.push(command))
     skipWhatIsLost(world)
     world.write([13])
     expect(sent.at(-1)).toBe(13)
@@ -175,7 +180,7 @@ describe('a commit that ends the process of each leader', () => {
     }
     const consumers = world.servers.ids.map((id) =>
       world.servers.watch(id, (node) =>
-        node.consume('mailer', ({ command }) => handle(id, command)),
+        node.consume('mailer', ({ command }) => handle(id, command), { after: 0 }),
       ),
     )
     merge(...consumers).subscribe()
@@ -226,7 +231,8 @@ it.each([
   'a consumer whose handler %s through many changes of the leader is not paused',
   async (_, handle) => {
     const world = bank()
-    for (const id of world.servers.ids) world.servers.node(id).consume('mailer', handle).subscribe()
+    for (const id of world.servers.ids)
+      world.servers.node(id).consume('mailer', handle, { after: 0 }).subscribe()
     world.write([1])
     for (const to of 'bcabcab') {
       world.servers.node(leaderOf(world)).transfer(to).subscribe()
@@ -241,7 +247,7 @@ it('an operator can skip a commit whose handler keeps failing', () => {
   const handle = ({ command }: { command: number }) => {
     if (command === 1) throw new Error('no such address')
   }
-  const sent = collect(world.a.consume('mailer', handle), ({ command }) => command)
+  const sent = collect(world.a.consume('mailer', handle, { after: 0 }), ({ command }) => command)
   world.write([1, 2])
   world.run(world.a.resumeConsumer('mailer', { skip: world.a.history(1)[0]!.index }))
   expect(sent).toEqual([2])
@@ -249,7 +255,7 @@ it('an operator can skip a commit whose handler keeps failing', () => {
 
 it('resumeConsumer refuses an unknown name, and an index that the log lacks', () => {
   const { a, pass } = bank()
-  a.consume('mailer', noop).subscribe()
+  a.consume('mailer', noop, { after: 0 }).subscribe()
   expect(() => a.resumeConsumer('mailer', { skip: -1 })).toThrow(ConfigError)
   pass()
   const refusals = [a.resumeConsumer('miler'), a.resumeConsumer('mailer', { skip: 99 })].map(
@@ -264,7 +270,7 @@ it('resumeConsumer refuses an unknown name, and an index that the log lacks', ()
 
 it('a witness knows no consumer', () => {
   const { a, servers, pass } = bank({ witnesses: ['c'] })
-  a.consume('mailer', noop).subscribe()
+  a.consume('mailer', noop, { after: 0 }).subscribe()
   pass()
   const refusal = collect(servers.node('c').resumeConsumer('mailer'))
   pass()

@@ -4,6 +4,7 @@ import { combine, partsOf } from '../../../node/main.ts'
 import { Servers } from '../machines/durable/support.ts'
 import { account, bank, collect, upTo } from './support.ts'
 import { raft } from '../../support/standIn.ts'
+import { memory } from 'rxraft/storage/memory'
 
 describe('subscribers of select', () => {
   it.each(['node', 'part'])('of a %s share one reader', async (kind) => {
@@ -11,7 +12,13 @@ describe('subscribers of select', () => {
     const clockCalls = async (subscribers: number): Promise<number> => {
       const world = new Servers()
       const machine = combine({ account })
-      const node = raft({ id: 'a', machine, scheduler: world.clock, turnScheduler: world.clock })
+      const node = raft({
+        id: 'a',
+        machine,
+        scheduler: world.clock,
+        turnScheduler: world.clock,
+        storage: memory(),
+      })
       const part = partsOf(node, machine).account
       const sum$ = kind === 'part' ? part.state$ : node.select((state) => state.account ?? 0)
       const seen = upTo(subscribers).map(() => collect(sum$))

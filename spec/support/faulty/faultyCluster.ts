@@ -3,9 +3,8 @@ import { memory } from '../../../adapters/storage/memory.ts'
 import { duplicate, latency } from '../../../adapters/transport/memory.ts'
 import type { DiskRequest } from '../../../lib/protocol/storage.ts'
 import type { Millis, NodeId } from '../../../lib/protocol/types.ts'
-import type { RaftOptions } from '../../../node/main.ts'
 import { seeded } from '../../../extensions/testing/index.ts'
-import { VirtualCluster } from '../virtualCluster.ts'
+import { VirtualCluster, type Options } from '../virtualCluster.ts'
 import { Pausable } from './pausable.ts'
 
 /** Time with faults, in ms, and time without them afterwards. */
@@ -27,7 +26,7 @@ interface Faults {
 export function faultyCluster<S, C, R, Q = never, A = never>(
   seed: number,
   faults: Faults,
-  options: Omit<RaftOptions<S, C, R, Q, A>, 'id'>,
+  options: Options<S, C, R, Q, A>,
 ) {
   const { ids = [...(seed % 2 === 0 ? 'abc' : 'abcde')], faultyMs = FAULTY_MS } = faults
   const { crashEvery, pauseEvery, reportsCrashes = true } = faults

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { defineMachine, raft } from 'rxraft'
 import { serveWebSockets } from 'rxraft/client/websocket'
 import { replica } from 'rxraft/replica'
+import { memory } from 'rxraft/storage/memory'
 import { Table } from 'rxraft/table'
 import { Server, type ServerOptions } from 'socket.io'
 import { listOf, range, rowOf, type Write } from './lists.ts'
@@ -29,7 +30,7 @@ export async function serveRxraft(server: HttpServer, settings: Settings): Promi
   const options = { machine, pureQueries: true, log: false } as const
   const node = settings.replica
     ? await replica({ ...options, ...settings.replica })
-    : raft({ ...options, id: 'a' })
+    : raft({ storage: memory(), ...options, id: 'a' })
   if (!settings.replica) node.connect()
   await node.ready()
   const allow = { query: () => true }

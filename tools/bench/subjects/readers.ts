@@ -24,7 +24,7 @@ const readers = {
     }
   },
   consume: (node: Node, count: number, handle: Handle) =>
-    lastValueFrom(node.consume(crypto.randomUUID(), handle).pipe(take(count))),
+    lastValueFrom(node.consume(crypto.randomUUID(), handle, { after: 0 }).pipe(take(count))),
 }
 
 export interface Reading {

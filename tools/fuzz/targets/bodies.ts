@@ -4,6 +4,7 @@ import { Duplex } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { raft } from 'rxraft'
 import { admin, type Admin } from 'rxraft/admin'
+import { memory } from 'rxraft/storage/memory'
 import { ALONE, joinParts, partsOf, unlessRefused, type Target } from '../target.ts'
 
 const token = 'the-token-of-the-fuzzer'
@@ -36,10 +37,10 @@ export const bodies: Target = {
   async check(input) {
     const [[route = 0, isParsed = 0], body = Buffer.of()] = partsOf(input)
     const machine = { initial: 0, apply: (sum: number) => [sum + 1, sum] as const }
-    const node = raft({ ...ALONE, machine })
+    const node = raft({ storage: memory(), ...ALONE, machine })
     const running = node.connect()
     try {
-      running.add(node.consume('mailer', () => undefined).subscribe())
+      running.add(node.consume('mailer', () => undefined, { after: 0 }).subscribe())
       await node.apply(undefined)
       const sent = Buffer.from(body.toString('latin1').replace(...DEEP), 'latin1')
       const [line] = ROUTES[route % ROUTES.length]!

@@ -3,6 +3,7 @@ import { Duplex } from 'node:stream'
 import { firstValueFrom, of, Subscription } from 'rxjs'
 import { combine, msgpack, raft, type RaftNode } from 'rxraft'
 import { coordination, serveCoordination } from 'rxraft/coordination'
+import { memory } from 'rxraft/storage/memory'
 import { Table } from 'rxraft/table'
 import { ByteReader } from '../../../adapters/client/protocol/byteReader.ts'
 import { REQUEST, REQUEST_HEADER_BYTES, RESPONSE } from '../../../adapters/client/protocol/codes.ts'
@@ -100,7 +101,7 @@ function startApplication(running: Subscription): Server {
     query: (state: readonly unknown[], question: unknown) => [state, question],
   }
   const machine = combine({ echo, ...coordination }, { main: 'echo' })
-  const node = raft({ ...ALONE, machine })
+  const node = raft({ storage: memory(), ...ALONE, machine })
   running.add(node.connect())
   const yes = () => true
   const allow = { command: yes, query: yes, commits: yes, watch: yes }
@@ -108,7 +109,7 @@ function startApplication(running: Subscription): Server {
 }
 
 function startStore(running: Subscription): Server {
-  const node = raft({ ...ALONE, machine: store, codec: commandCodec() })
+  const node = raft({ storage: memory(), ...ALONE, machine: store, codec: commandCodec() })
   const keys = clientService(node, new ChangeBuffer(node), 1024)
   running.add(coordinateFromFirstUse(node))
   running.add(node.connect())

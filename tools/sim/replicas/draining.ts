@@ -76,11 +76,15 @@ async function assertClean(fleet: Fleet, pods: readonly Pod[]): Promise<void> {
 /** Runs a consumer on a replica, and notes each start of its handler. */
 function consume(fleet: Fleet, { node }: Host, starts: number[], msOf: () => number): void {
   node!
-    .consume('outbox', ({ index }) => {
-      starts.push(index)
-      const ms = msOf()
-      return ms === Infinity ? NEVER : timer(ms, fleet.clock)
-    })
+    .consume(
+      'outbox',
+      ({ index }) => {
+        starts.push(index)
+        const ms = msOf()
+        return ms === Infinity ? NEVER : timer(ms, fleet.clock)
+      },
+      { after: 0 },
+    )
     .pipe(ignoreElements(), takeUntil(node!.tools.ending$))
     .subscribe()
 }

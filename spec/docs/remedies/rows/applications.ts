@@ -73,7 +73,12 @@ export const applications: Remedy[] = [
         },
       })
       const notices: Notice[] = []
-      const node = raft({ id: 'a', machine, log: (notice) => notices.push(notice) })
+      const node = raft({
+        id: 'a',
+        machine,
+        log: (notice) => notices.push(notice),
+        storage: memory(),
+      })
       const running = node.connect()
       onTestFinished(() => running.unsubscribe())
       const add = () => outcomeOf(async () => (rows = await node.apply({ type: 'add' })))

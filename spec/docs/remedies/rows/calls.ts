@@ -1,6 +1,7 @@
 import { firstValueFrom, lastValueFrom } from 'rxjs'
 import { defineMachine, msgpack, type Notice, type NoState, type NotLeader } from 'rxraft'
 import { proposeWhenDue } from 'rxraft/operators'
+import { memory } from 'rxraft/storage/memory'
 import { expect, onTestFinished } from 'vitest'
 import * as z from 'zod'
 import { gotError, gotNotice, outcomeOf, type Remedy } from '../remedy.ts'
@@ -258,7 +259,13 @@ export const calls: Remedy[] = [
       const s = new Servers('')
       const notices: Notice[] = []
       const time = { scheduler: s.cluster.clock, turnScheduler: s.cluster.clock }
-      const node = raft({ id: 'a', machine: sum, log: (it) => notices.push(it), ...time })
+      const node = raft({
+        id: 'a',
+        machine: sum,
+        log: (it) => notices.push(it),
+        storage: memory(),
+        ...time,
+      })
       await s.fails('not-connected', node.apply(1))
       node.transfer().subscribe({ error: () => undefined })
       gotNotice(await s.until(() => notices.find(({ code }) => code === 'not-connected')))
@@ -304,8 +311,8 @@ export const calls: Remedy[] = [
     title: 'an option is accepted with the value that the error expects',
     advice: { 'error config': "it should be a non-empty string, such as 'a'" },
     async follow() {
-      gotError('config', await outcomeOf(() => raft({ id: '', machine: sum })))
-      const node = raft({ id: 'a', machine: sum })
+      gotError('config', await outcomeOf(() => raft({ id: '', machine: sum, storage: memory() })))
+      const node = raft({ id: 'a', machine: sum, storage: memory() })
       expect(await firstValueFrom(node.status$)).toMatchObject({ id: 'a' })
     },
   },

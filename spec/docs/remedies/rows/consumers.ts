@@ -6,10 +6,14 @@ import { copy, gotError, type Remedy } from '../remedy.ts'
 import { running, type Servers } from '../servers.ts'
 
 /** Runs the consumer `mailer` on these servers, and returns the commands that it handles. */
-export function mailing(s: Servers, ids: string, options: ConsumeOptions = {}): unknown[] {
+export function mailing(s: Servers, ids: string, options: Partial<ConsumeOptions> = {}): unknown[] {
   const handled: unknown[] = []
   for (const id of ids)
-    duringTest(s.node(id).consume('mailer', ({ command }) => handled.push(command), options))
+    duringTest(
+      s
+        .node(id)
+        .consume('mailer', ({ command }) => handled.push(command), { after: 0, ...options }),
+    )
   return handled
 }
 
@@ -20,7 +24,11 @@ export async function pause(s: Servers): Promise<string> {
   for (let round = 0; ; round++) {
     let hangs = false
     s.start('a')
-    duringTest(s.node('a').consume('mailer', ({ command }) => (hangs = command === 13) && NEVER))
+    duringTest(
+      s
+        .node('a')
+        .consume('mailer', ({ command }) => (hangs = command === 13) && NEVER, { after: 0 }),
+    )
     if (round === 0) for (const command of [13, 2]) await s.apply('a', command)
     await s.until(() => hangs || s.notices('a', 'consumer-paused').length)
     if (!hangs) return s.logs('a', 'consumer-paused')
@@ -33,7 +41,7 @@ export const FORGETFUL = { maxConsumerLagBytes: 0, snapshotTailBytes: 0 }
 export async function fallBehind(s: Servers): Promise<string> {
   const first = s
     .node('a')
-    .consume('mailer', () => undefined)
+    .consume('mailer', () => undefined, { after: 0 })
     .subscribe()
   await s.until(() => s.node('a').consumerStatus()[0]?.lag === 0)
   first.unsubscribe()
@@ -43,7 +51,7 @@ export async function fallBehind(s: Servers): Promise<string> {
   await s.until(() => s.status('a').isCaughtUp)
   if ((await s.leader()) !== 'a') await s.done(s.node(await s.leader()).transfer('a'))
   let error: unknown
-  const consumer$ = s.node('a').consume('mailer', () => undefined)
+  const consumer$ = s.node('a').consume('mailer', () => undefined, { after: 0 })
   duringTest(consumer$.pipe(catchError((cause: unknown) => ((error = cause), EMPTY))))
   await s.logs('a', 'consumer-behind')
   return gotError('consumer-behind', await s.until(() => error)).message
@@ -59,26 +67,10 @@ export const consumers: Remedy[] = [
       const s = await running('a')
       let [hasRoute, sent] = [false, 0]
       const send = () => (hasRoute ? sent++ : Promise.reject(new Error('no route')))
-      duringTest(s.node('a').consume('mailer', send))
+      duringTest(s.node('a').consume('mailer', send, { after: 0 }))
       await s.logs('a', 'consumer-failed')
       hasRoute = true
       await s.until(() => sent === 1)
-    },
-  },
-  {
-    title: 'a new consumer leaves the rest of the history after the skip that its notice names',
-    advice: { 'notice consumer-history': "resumeConsumer('mailer', { skip: " },
-    async follow() {
-      const s = await running('a')
-      await s.apply('a', 2)
-      const handled: unknown[] = []
-      duringTest(
-        s.node('a').consume('mailer', ({ command }) => handled.push(command) === 1 && NEVER),
-      )
-      const skip = Number(copy(/skip: (\d+)/, await s.logs('a', 'consumer-history')))
-      await s.done(s.node('a').promises.resumeConsumer('mailer', { skip }))
-      await s.apply('a', 3)
-      await s.until(() => handled.join() === '1,3')
     },
   },
   {
@@ -165,7 +157,7 @@ export const consumers: Remedy[] = [
       }
       const unused = s
         .node('a')
-        .consume('mailer', () => undefined)
+        .consume('mailer', () => undefined, { after: 0 })
         .subscribe()
       await s.until(() => s.node('a').consumerStatus()[0]?.lag === 0)
       unused.unsubscribe()

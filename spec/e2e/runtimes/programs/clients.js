@@ -1,5 +1,6 @@
 // Prints how `secret` is refused, and then what each remedy for clients achieves. It must end by itself.
 import { raft } from 'rxraft'
+import { memory } from 'rxraft/storage/memory'
 import { connect } from 'rxraft/client'
 import { serveClients } from 'rxraft/client/server'
 import { serveWebSockets } from 'rxraft/client/websocket'
@@ -10,7 +11,7 @@ const { addresses, own, clients } = JSON.parse(process.argv[2])
 const [listen, web] = addresses
 const [cluster, secret] = ['rxraft', 'thirty-two bytes that nobody knows']
 const machine = { initial: 0, apply: (count, by) => [count + by, count + by] }
-const node = raft({ id: 'a', machine, log: false })
+const node = raft({ id: 'a', storage: memory(), machine, log: false })
 node.connect()
 
 async function outcomeOf(attempt) {

@@ -3,11 +3,17 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { setImmediate } from 'node:timers'
 import { raft } from 'rxraft'
+import { memory } from 'rxraft/storage/memory'
 import { connect } from 'rxraft/client'
 import { serveWebSockets } from 'rxraft/client/websocket'
 import { WebSocket, WebSocketServer } from 'ws'
 
-const node = raft({ id: 'a', machine: { initial: 0, apply: (_, by) => [by, by] }, log: false })
+const node = raft({
+  id: 'a',
+  storage: memory(),
+  machine: { initial: 0, apply: (_, by) => [by, by] },
+  log: false,
+})
 node.connect()
 const server = createServer().listen(0, '127.0.0.1')
 await once(server, 'listening')

@@ -257,10 +257,12 @@ describe('cluster', () => {
 
 it('raft() inside run() asks for its scheduler, and elects itself with it', () => {
   const options = { id: 'a', machine: { initial: 0, apply: () => [0, 0] as const } }
-  expect(() => marbles(() => raft(options).connect())).toThrow('pass `scheduler: testScheduler`')
+  expect(() => marbles(() => raft({ ...options, storage: memory() }).connect())).toThrow(
+    'pass `scheduler: testScheduler`',
+  )
   let leader: string | undefined
   marbles((_, scheduler) => {
-    const node = raft({ ...options, scheduler })
+    const node = raft({ storage: memory(), ...options, scheduler })
     node.leader$.pipe(filter(Boolean), take(1)).subscribe(({ id }) => (leader = id))
     const running = node.connect()
     timer(2_000).subscribe(() => running.unsubscribe())

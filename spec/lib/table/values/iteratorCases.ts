@@ -151,7 +151,7 @@ export const iteratorCases: Cases = {
     const handle = ({ result }: { result: unknown }): void => {
       if (seen.push(drain(find(result as never))) === 1) throw new Error('once more')
     }
-    collect(server.node.consume('mailer', handle, { results: true }))
+    collect(server.node.consume('mailer', handle, { after: 0, results: true }))
     server.pass()
     const applied = (result: unknown) => seen.push(drain(find(result as never)))
     assert.equal(drain(find(server.request(null)() as never)), '01')
@@ -164,7 +164,7 @@ export const iteratorCases: Cases = {
 
   'a hidden iterator counts as a result that is not kept'() {
     const server = new Server(machineOf(HIDDEN[0]))
-    const handled = collect(server.node.consume('mailer', () => {}, { results: true }))
+    const handled = collect(server.node.consume('mailer', () => {}, { after: 0, results: true }))
     server.pass()
     const send = server.request(null)
     assert.equal(drain(HIDDEN[1](send() as never)), '01')

@@ -17,7 +17,7 @@ const itemsOf = (result: unknown): unknown[] => [...(result as Iterable<unknown>
 
 /** Gives the consumer a position, and stops it. */
 function pauseConsumer({ node }: Server, pass: () => void): void {
-  const consuming = node.consume('mailer', () => {}, { results: true }).subscribe()
+  const consuming = node.consume('mailer', () => {}, { after: 0, results: true }).subscribe()
   pass()
   consuming.unsubscribe()
 }
@@ -25,7 +25,10 @@ function pauseConsumer({ node }: Server, pass: () => void): void {
 /** Returns the results that the consumer gets, and the code of its error. */
 function resumeConsumer(server: Server, node: Pick<Server['node'], 'consume'> = server.node) {
   const results: unknown[] = []
-  const handled$ = node.consume('mailer', ({ result }) => results.push(result), { results: true })
+  const handled$ = node.consume('mailer', ({ result }) => results.push(result), {
+    after: 0,
+    results: true,
+  })
   const handled = collect(handled$)
   server.pass(1_000)
   return { results, code: handled.map(codeOf).at(-1) }
@@ -75,7 +78,7 @@ export const resultCases: Cases = {
     const server = new Server(machine)
     const part = () => partsOf(server.node as never, machine).small as never as Server['node']
     const consuming = part()
-      .consume('mailer', () => {}, { results: true })
+      .consume('mailer', () => {}, { after: 0, results: true })
       .subscribe()
     server.pass()
     consuming.unsubscribe()

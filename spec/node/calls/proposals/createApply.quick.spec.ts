@@ -11,6 +11,7 @@ import type { NodeId } from '../../../../lib/protocol/types.ts'
 import { raft$ } from '../../../../node/raft.ts'
 import { cluster } from '../../../../extensions/testing/cluster.ts'
 import { raft } from '../../../support/standIn.ts'
+import { memory } from 'rxraft/storage/memory'
 
 /** Words in the order in which they were applied; each result is all of them. */
 const words = {
@@ -141,7 +142,7 @@ describe('node.apply', () => {
   })
 
   it('node.apply rejects if the node was never started, or is stopped', async () => {
-    const node = raft({ id: 'a', machine: words })
+    const node = raft({ id: 'a', machine: words, storage: memory() })
     await expect(node.apply('x')).rejects.toThrow('node a was never started: call its connect()')
     await expect(node.ready()).rejects.toMatchObject({ code: 'not-connected' })
     const never = 'node a was never started: call its connect() first'
@@ -162,7 +163,7 @@ describe('node.apply', () => {
   })
 
   it('node.apply works if the node is started in the same turn, as with `raft$`', async () => {
-    const results$ = raft$({ id: 'a', machine: words }).pipe(
+    const results$ = raft$({ id: 'a', machine: words, storage: memory() }).pipe(
       mergeMap(async (node) => {
         const results = [node.apply('x')]
         await node.ready()
@@ -213,7 +214,7 @@ describe('node.ready', () => {
 
 describe('await using', () => {
   it('`await using` stops the node at the end of the block', async () => {
-    const node = raft({ id: 'a', machine: words })
+    const node = raft({ id: 'a', machine: words, storage: memory() })
     {
       await using running = node.connect()
       expect(await node.apply('x')).toBe('x')

@@ -7,6 +7,7 @@ import type { ProposalContext } from '../../../../node/calls/proposals/retryable
 import { createPropose } from '../../../../node/calls/proposals/createPropose.ts'
 import { RequestIds } from '../../../../node/calls/proposals/requestIds.ts'
 import { raft } from '../../../support/standIn.ts'
+import { memory } from 'rxraft/storage/memory'
 
 it('a proposal that times out says whether it may still take effect', () => {
   const clock = new VirtualTimeScheduler()
@@ -16,7 +17,7 @@ it('a proposal that times out says whether it may still take effect', () => {
       clock.schedule(work, delay + 10, state)) as VirtualTimeScheduler['schedule'],
   }
   const machine = { initial: 0, apply: (sum: number, by: number) => [sum + by, sum + by] as const }
-  const node = raft({ id: 'a', machine, scheduler: clock, turnScheduler: late })
+  const node = raft({ id: 'a', machine, scheduler: clock, turnScheduler: late, storage: memory() })
   const committed: number[] = []
   const errors: unknown[] = []
   node.commits$.subscribe(({ command }) => committed.push(command))
@@ -39,7 +40,7 @@ it('a retry after a refusal waits for a heartbeat, so that the node can find a l
   const clock = new VirtualTimeScheduler()
   const machine = { initial: 0, apply: (sum: number, by: number) => [sum + by, sum + by] as const }
   const alone = { id: 'a', machine, scheduler: clock, turnScheduler: clock, random: () => 0 }
-  const node = raft({ ...alone, heartbeat: 20, electionTimeout: [50, 60] })
+  const node = raft({ storage: memory(), ...alone, heartbeat: 20, electionTimeout: [50, 60] })
   const emitted: unknown[] = []
   let attempts = 0
   const delay = () => {
@@ -65,7 +66,9 @@ it.each([
   { session: { index: 1, term: 1 }, sequence: 3, lowest: -1 },
 ])('an invalid request id is refused: %j', (request) => {
   const machine = { initial: 0, apply: (sum: number, by: number) => [sum + by, sum + by] as const }
-  expect(() => raft({ id: 'a', machine }).propose(1, { request })).toThrow(ConfigError)
+  expect(() => raft({ id: 'a', machine, storage: memory() }).propose(1, { request })).toThrow(
+    ConfigError,
+  )
 })
 
 it('a proposal is abandoned only when all its attempts are superseded', () => {

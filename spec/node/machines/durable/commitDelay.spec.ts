@@ -23,7 +23,7 @@ describe('a durable machine with a commit delay', () => {
 
   it('needs no transaction for each position of a consumer when it replays its log', async () => {
     const a = start()
-    a.node.consume('mailer', () => undefined).subscribe()
+    a.node.consume('mailer', () => undefined, { after: 0 }).subscribe()
     for (const value of 'abcdefghijklmnopqrst') {
       await a.append(value)
       await servers.advance(commitDelay)

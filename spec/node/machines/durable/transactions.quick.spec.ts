@@ -9,6 +9,7 @@ import { resolveSettings } from '../../../../lib/options/settings.ts'
 import { SimulatedDatabase } from '../../../../tools/simulator/durable/simulatedDatabase.ts'
 import { VirtualClock } from '../../../../tools/simulator/time/virtualClock.ts'
 import { store } from '../../../../tools/simulator/workload/store.ts'
+import { memory } from 'rxraft/storage/memory'
 
 /** Applies one batch of commands that take `ms` each, and returns the number of commands in each transaction. */
 function transactionsOf(count: number, length: number, ms: number, otherWorkMs = 0): number[] {
@@ -25,7 +26,7 @@ function transactionsOf(count: number, length: number, ms: number, otherWorkMs =
   backlog.push([{ index: 1, term: 1, kind: 'command', count, bytes: pack(payloads) }])
   const notices = { isObserved: false, report: () => undefined }
   const settings = {
-    ...resolveSettings({ id: 'a', machine: store, scheduler }),
+    ...resolveSettings({ id: 'a', machine: store, scheduler, storage: memory() }),
     codec: bytes,
     notices,
   }

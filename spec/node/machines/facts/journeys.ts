@@ -126,7 +126,7 @@ export class Journey {
     let a = await this.start('a', { library, version: 1 })
     const position = () =>
       (library === today ? positionsOf(a) : (a as unknown as OldNode).consumers())['mailer']!
-    const mailer = a.consume('mailer', () => undefined).subscribe()
+    const mailer = a.consume('mailer', () => undefined, { after: 0 }).subscribe()
     await a.apply('sent')
     await a.ready()
     const { appliedIndex } = await firstValueFrom(a.status$)

@@ -46,11 +46,13 @@ async function look(journey: Journey, node: Node): Promise<Seen> {
     typeof log === 'string' ? log : log.filter((it) => it.command === command).map(({ ok }) => ok)
   const seal = levelOf(node)
   const retry$ = node.propose('again', { request: journey.request })
-  const outbox$ = node.consume('mailer', noop, { results: true, includeFailed: true }).pipe(
-    takeWhile(({ command }) => command !== 'next'),
-    map(({ command, ok, result, now, version }) => (ok ? [result, now, version] : command)),
-    toArray(),
-  )
+  const outbox$ = node
+    .consume('mailer', noop, { after: 0, results: true, includeFailed: true })
+    .pipe(
+      takeWhile(({ command }) => command !== 'next'),
+      map(({ command, ok, result, now, version }) => (ok ? [result, now, version] : command)),
+      toArray(),
+    )
   return {
     sessions: await journey
       .asLeader(node, retry$)

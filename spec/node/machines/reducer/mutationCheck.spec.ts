@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
 import { raft } from 'rxraft'
+import { memory } from 'rxraft/storage/memory'
 
 /** A caller reverses each result. Returns the number of warnings. */
 async function warningsOf({
@@ -18,6 +19,7 @@ async function warningsOf({
       },
     },
     log: ({ code }) => codes.push(code),
+    storage: memory(),
     ...(strict !== undefined && { strict }),
   })
   node.connect()
@@ -47,6 +49,7 @@ async function warningsAfterRead(bytes: number, change: (rows: { id: number }[])
       query: ({ rows }, _: null) => [...rows],
     },
     log: ({ code }) => codes.push(code),
+    storage: memory(),
   })
   node.connect()
   // After so many batches, the check only samples the state.

@@ -4,6 +4,7 @@ import type { Machine } from '../../../../lib/types/machine.ts'
 import { freeze } from '../../../../node/machines/reducer/freeze.ts'
 import { isSmall } from '../../../../node/machines/reducer/isSmall.ts'
 import { raft } from '../../../../node/raft.ts'
+import { memory } from 'rxraft/storage/memory'
 
 interface State {
   readonly items: string[]
@@ -35,7 +36,7 @@ const counts = machine((state) => [state, count++])
 async function applied(given: Machine<State, Add, unknown>, options = {}) {
   const notices: Notice[] = []
   const log = (notice: Notice) => notices.push(notice)
-  const node = raft({ id: 'a', machine: given, log, ...options })
+  const node = raft({ id: 'a', machine: given, log, storage: memory(), ...options })
   const running = node.connect()
   const result = await node.apply({ add: 'x' }).catch((error: unknown) => error)
   const again = await node.apply({ add: 'y' }).catch((error: unknown) => error)
@@ -69,7 +70,7 @@ describe('the option strict', () => {
       owners.set(own, run)
       return [own, own.items.push(add)]
     })
-    const node = raft({ id: 'a', machine: reuses, strict: true })
+    const node = raft({ id: 'a', machine: reuses, strict: true, storage: memory() })
     const running = node.connect()
     const results = await Promise.all([...'abc'].map((add) => node.apply({ add })))
     expect(results).toEqual([1, 2, 3])
@@ -112,7 +113,7 @@ describe('without the option strict', () => {
   })
 
   it('a command that contains itself fails with an explanation', async () => {
-    const node = raft({ id: 'a', machine: pure })
+    const node = raft({ id: 'a', machine: pure, storage: memory() })
     const running = node.connect()
     const circular: Add & { self?: unknown } = { add: 'x' }
     circular.self = circular

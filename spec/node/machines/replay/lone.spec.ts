@@ -45,7 +45,7 @@ it('a server that cannot replay gives out nothing, and saves no snapshot, failur
   node.propose({ ...booking('1A'), email: 'bob@example.com' }).subscribe(observer)
   node.commits$.subscribe(observer)
   node.follow().subscribe(observer)
-  node.consume('mailer', (commit) => void seen.push(commit)).subscribe(observer)
+  node.consume('mailer', (commit) => void seen.push(commit), { after: 0 }).subscribe(observer)
   theatre.cluster.pass(600)
   const { snapshot, failed, identity } = theatre.disks.get('a')!.read()
   expect([seen, snapshot, failed, identity?.findings]).toEqual([

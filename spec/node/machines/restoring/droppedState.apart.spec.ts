@@ -205,7 +205,7 @@ describe('a follower without room for two states', () => {
     for (const id of 'abc')
       servers
         .node(id)
-        .consume('mail', (commit) => void handled.push(commit.command))
+        .consume('mail', (commit) => void handled.push(commit.command), { after: 0 })
         .subscribe()
     await servers.advance(500, 100)
     await install()
