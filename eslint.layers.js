@@ -50,7 +50,7 @@ const CLIENT_VALUES = [
   ...ADAPTER_VALUES,
   ...['./lib/protocol/requests/sessions.ts', './lib/codec.ts'],
   ...['./lib/codec/decode.ts', './lib/codec/heap.ts', './lib/codec/memory.ts'],
-  './lib/codec/wideObjects.ts',
+  ...['./lib/codec/wideObjects.ts', './lib/codec/request.ts'],
   ...['./lib/protocol/support/sequenceMap.ts', './lib/protocol/requests/sessionWindow.ts'],
   './lib/protocol/requests/floors.ts',
   ...['./lib/support/attempt.ts', './lib/support/linkDelay.ts', './lib/support/relayed.ts'],
@@ -59,7 +59,6 @@ const CLIENT_VALUES = [
   ...['./lib/support/endsEarly.ts', './lib/support/asyncContext.ts'],
   ...['./lib/support/printable.ts', './lib/support/proxies.ts', './lib/support/clientMemory.ts'],
   ...['./lib/support/answerOf.ts', './lib/boundary/boundary.ts', './lib/boundary/operatorRows.ts'],
-  ...['./node/machines/asAsked.ts', './node/streams/queryKey.ts'],
 ]
 
 /** The folders of `lib/protocol/` that can wait, and the only files of the protocol and the loop that import them. */
@@ -147,13 +146,14 @@ export const EXCEPTIONS = {
   'extensions/replica/options.ts': ['Date'],
   'extensions/testing/laws/assertions.ts': ['Date'],
   'lib/support/copyState.ts': ['Date'],
-  'node/machines/asAsked.ts': ['Date'],
   'lib/boundary/copies.ts': ['Date'],
   'node/streams/flatten.ts': ['Date'],
-  'node/streams/queryKey.ts': ['Date'],
   'lib/codec/dates.ts': ['Date'],
   'adapters/net/security/renewal.ts': ['Date'],
   'lib/codec/leaves.ts': ['Date'],
+  'lib/codec/losses.ts': ['Date'],
+  'lib/codec/request.ts': ['Date'],
+  'lib/codec/writer.ts': ['Date'],
   'lib/table/fingerprint.ts': ['Date'],
   'lib/table/rows.ts': ['Date'],
   'lib/table/sameRow.ts': ['Date'],

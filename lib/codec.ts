@@ -3,6 +3,7 @@ import { decode } from './codec/decode.ts'
 import { encode } from './codec/encode.ts'
 import { encodeState } from './codec/encodeState.ts'
 import type { Purpose } from './codec/format.ts'
+import { COMMAND, QUERY } from './codec/request.ts'
 
 export { NotReplicable, Undecodable } from './codec/errors.ts'
 
@@ -34,14 +35,24 @@ function createViews(): (bytes: Uint8Array, start: number, end: number) => Uint8
 }
 
 /**
- * The default codec: MessagePack, by msgpackr, for every value that `structuredClone` copies. It arrives equal. For other values
+ * The default codec: MessagePack, by msgpackr, for plain data, with dates, maps, sets and binary values. It arrives equal. For other values
  * `encode` throws `NotReplicable`, with the path to the value.
  *
  * Decoded binary values are views of the memory of the log. Copy what you keep, because one view keeps up to 64 MiB in
  * memory. For details, see docs/reference/codec.md.
  */
 export const msgpack = <T>(): Codec<T> =>
-  codecOf<T>('command', (value) => encode(value, 'command', 'command', true))
+  Object.defineProperty(
+    codecOf<T>('command', (value) => encode(value, 'command', 'command', COMMAND)),
+    DEFAULT,
+    { value: true },
+  )
+
+/** Not enumerable, so a codec that spreads the default one does not count as that. */
+const DEFAULT = /* @__PURE__ */ Symbol.for('rxraft.defaultCodec')
+
+/** Whether commands are plain data. Only a codec of the application knows what its commands are. */
+export const isDefaultCodec = (codec: object): boolean => DEFAULT in codec
 
 /** For messages between client and server. Errors call the value `name`. */
 export const message = <T>(name: string): Codec<T> =>
@@ -49,7 +60,7 @@ export const message = <T>(name: string): Codec<T> =>
 
 /** For messages of a client, which have the limits of a command. */
 export const request = <T>(name: string): Codec<T> =>
-  codecOf<T>('message', (value) => encode(value, 'message', name, true))
+  codecOf<T>('message', (value) => encode(value, 'message', name, QUERY))
 
 /** For snapshots. Encodes every state; functions in it become `undefined`. */
 export const structuredCodec = (): Codec<unknown> => codecOf('state', encodeState)

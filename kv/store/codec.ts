@@ -2,7 +2,7 @@ import { msgpack, type Codec } from 'rxraft/client'
 import type { Command, Result } from './types.ts'
 
 /**
- * Encodes commands exactly as `msgpack()` does. The most common command takes a short cut, in a
+ * Encodes commands as `msgpack()` does, but a `Buffer` as plain bytes. The most common command takes a short cut, in a
  * quarter of the time: a `put` without condition and TTL, a key of up to 31 ASCII characters, and a
  * value of up to 255 bytes.
  */
@@ -10,11 +10,19 @@ export function commandCodec(): Codec<Command> {
   const any = msgpack<Command>()
   const pool = new Pool()
   return {
-    encode: (command) => encodePut(command, pool) ?? any.encode(command),
+    encode: (command) => encodePut(command, pool) ?? any.encode(withPlainBytes(command)),
     decode: (bytes) => decodePut(bytes, 0, bytes.length) ?? any.decode(bytes),
     decodeWithin: (bytes, start, end) =>
       decodePut(bytes, start, end) ?? any.decode(bytes.subarray(start, end)),
   }
+}
+
+/** A value is only bytes, and clients in other languages get it in the standard form of MessagePack. */
+function withPlainBytes<T>(part: T): T {
+  if (Array.isArray(part)) return part.map(withPlainBytes) as T
+  return part instanceof Uint8Array && part.constructor !== Uint8Array
+    ? (new Uint8Array(part.buffer, part.byteOffset, part.length) as T)
+    : part
 }
 
 /** Encodes results as MessagePack. A successful write is encoded as its version only. */

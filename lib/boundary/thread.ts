@@ -9,8 +9,6 @@ export interface NodeThread {
   readonly stream: <T>(path: string, ...values: unknown[]) => Observable<T>
   /** Shared, and replayed if the thread's stream is. */
   readonly hot: <T>(path: string) => Observable<T>
-  /** See `asChecked`. */
-  readonly markChecked?: (query: unknown) => void
 }
 
 /** The tools have this key, because each wrapper of a node keeps them. */
@@ -22,9 +20,3 @@ export const threadOf = ({
 }: {
   readonly tools?: object | undefined
 }): NodeThread | undefined => (tools as { readonly [THREAD]?: NodeThread } | undefined)?.[THREAD]
-
-/** Returns the query of a client. What a check has written into it reaches a thread whole, also past a `toJSON`. */
-export function asChecked<Q>(node: Parameters<typeof threadOf>[0], query: Q): Q {
-  threadOf(node)?.markChecked?.(query)
-  return query
-}

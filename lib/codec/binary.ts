@@ -35,7 +35,7 @@ export function decodeBinary(kind: number, bytes: Uint8Array): ArrayBufferView |
   return new Kind(buffer)
 }
 
-/** A reducer may call the methods of a `Buffer` in its state, so a snapshot keeps that class. A browser has none. */
+/** A handler may call the methods of a `Buffer`, so the codec keeps that class. A browser has none. */
 export const isBuffer = (value: object): boolean => globalThis.Buffer?.isBuffer(value) === true
 
 /** Creates a `Buffer` with memory of its own. */

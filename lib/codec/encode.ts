@@ -1,8 +1,9 @@
 import { itemAt } from '../protocol/support/itemAt.ts'
-import { isInstance, isPlainObject } from '../protocol/support/values.ts'
-import { WHOLE_DEPTH, type Purpose } from './format.ts'
+import { isExactly, isInstance, isPlainObject } from '../protocol/support/values.ts'
+import { WHOLE_DEPTH, type Purpose, type RequestForm } from './format.ts'
 import { BEFORE_MAP } from './heads.ts'
 import { objectLeaf, primitiveLeaf, UNFIT } from './leaves.ts'
+import { hasOnlyFields, hasOnlyItems, lossOf } from './losses.ts'
 import { COST, isDigit, limit, memoryOf, ownMemory } from './memory.ts'
 import { pack, Raw } from './msgpackr.ts'
 import { hasLoneSurrogate } from './utf8.ts'
@@ -15,11 +16,17 @@ type Sent = Exclude<Purpose, 'state'>
  * Returns bytes that are valid until the next call. Errors call the value `name`. A request must fit into
  * `limit` once decoded.
  */
-export function encode(value: unknown, purpose: Sent, name: string, isRequest = false): Uint8Array {
+export function encode(
+  value: unknown,
+  purpose: Sent,
+  name: string,
+  request?: Pick<RequestForm, 'isExact'>,
+): Uint8Array {
+  const isRequest = request !== undefined
   const copier = new Copier(purpose, isRequest ? limit.memory / WHOLE_SHARE : undefined)
-  const copy = copier.copy(value, 0)
+  const copy = request?.isExact ? UNFIT : copier.copy(value, 0)
   if (copy !== UNFIT) return pack(copy, purpose)
-  const bytes = new Writer(purpose, name, isRequest).write(value)
+  const bytes = new Writer(purpose, name, request).write(value)
   if (isRequest && bytes.length * MOST_PER_BYTE > limit.memory)
     memoryOf(bytes, 0, bytes.length, name)
   return bytes
@@ -49,6 +56,10 @@ class Copier {
     private room: number | undefined,
   ) {}
 
+  get #isRequest(): boolean {
+    return this.room !== undefined
+  }
+
   copy(value: unknown, depth: number): unknown {
     if (this.room !== undefined && (this.room -= ownMemory(value)) < 0) return UNFIT
     if (typeof value !== 'object') return primitiveLeaf(value, this.purpose)
@@ -59,12 +70,14 @@ class Copier {
   #object(value: object, depth: number): unknown {
     if (Array.isArray(value)) return this.#list(value, depth)
     if (isPlainObject(value)) return this.#fields(value, depth)
+    if (this.#isRequest && lossOf(value) !== undefined) return UNFIT
     return (
       objectLeaf(value, this.purpose) ?? (isInstance(value, Map) ? this.#map(value, depth) : UNFIT)
     )
   }
 
   #list(items: readonly unknown[], depth: number): unknown {
+    if (this.#isRequest && !(isExactly(items, Array) && hasOnlyItems(items))) return UNFIT
     const copy: unknown[] = []
     for (let i = 0, { length } = items; i < length; i++) {
       const item = this.copy(itemAt(items, i), depth)
@@ -77,6 +90,7 @@ class Copier {
   #fields(value: object, depth: number): unknown {
     const keys = Object.keys(value)
     if (keys.length > WHOLE_FIELDS) return UNFIT
+    if (this.#isRequest && !hasOnlyFields(value, keys.length)) return UNFIT
     const copy: Record<string, unknown> = {}
     for (const key of keys) {
       if (isReserved(key) || hasLoneSurrogate(key)) return UNFIT

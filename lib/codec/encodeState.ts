@@ -29,7 +29,7 @@ export function packWhole(value: unknown, fits: Fits = () => true): Uint8Array |
 
 function writeInParts(value: unknown, detach: Detach | undefined): Uint8Array {
   const pointers = new Pointers()
-  const bytes = new Writer('state', 'state', false, pointers, detach).write(value)
+  const bytes = new Writer('state', 'state', undefined, pointers, detach).write(value)
   return pointers.numbering()(bytes)
 }
 

@@ -16,6 +16,15 @@ export type Purpose =
   /** A part of a snapshot. */
   | 'state'
 
+/** What a caller sends to a machine. It has limits, and none of its data may get lost. */
+export interface RequestForm {
+  readonly purpose: Exclude<Purpose, 'state'>
+  /** Begins the path of a field in an error. */
+  readonly name: string
+  /** Refuses all classes and proxies, because rights may depend on what a copy lacks. */
+  readonly isExact?: true
+}
+
 /** First bytes of the forms of MessagePack. Short texts, arrays and maps have their size in this byte. */
 export const FORM = {
   map: 0x80,

@@ -3,6 +3,7 @@ import { decodeBinary, encodeBinary, isBuffer, kindOfBinary } from './binary.ts'
 import { decodeDate, encodeDate } from './dates.ts'
 import { BINARY, EXT, FORM, type Purpose } from './format.ts'
 import { dataHead, extensionHead } from './heads.ts'
+import { keepsAllData } from './level.ts'
 import { Raw } from './msgpackr.ts'
 import { encodeText, hasLoneSurrogate } from './utf8.ts'
 
@@ -33,7 +34,9 @@ export function objectLeaf(value: object, purpose: Purpose): Raw | undefined {
   const kind = kindOfBinary(value)
   if (kind < 0) return undefined
   const bytes = encodeBinary(value, kind)
-  return BINARY[kind] === Uint8Array && (purpose !== 'state' || isBuffer(value))
+  // Of the two forms of bytes, a snapshot has the shorter for a `Buffer`, and all else for a `Uint8Array`.
+  const isShort = purpose === 'state' ? isBuffer(value) : !(isBuffer(value) && keepsAllData())
+  return BINARY[kind] === Uint8Array && isShort
     ? new Raw(dataHead(FORM.bin8, bytes.length), bytes)
     : new Raw(extensionHead(EXT.binary, 1 + bytes.length).concat(kind), bytes)
 }

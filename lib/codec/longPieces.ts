@@ -47,7 +47,7 @@ function encodeInParts(spare: () => Spare, value: unknown, detach: Detach): Uint
   const pointers = new Pointers(spare().heapLimit)
   const results = new Map<object, unknown>()
   const write = (seen: Seen) =>
-    new Writer('state', 'state', false, seen, detach, results).writeParts(value, PART_BYTES)
+    new Writer('state', 'state', undefined, seen, detach, results).writeParts(value, PART_BYTES)
   const { kept, length, crc } = keepWhatFits(write(pointers), spare)
   pointers.end()
   if (kept?.length === 1) return pointers.numbering()(kept[0]!)

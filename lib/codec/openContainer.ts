@@ -1,6 +1,7 @@
 import { isInstance } from '../protocol/support/values.ts'
 import { NotReplicable } from './errors.ts'
 import { MAX_DEPTH } from './format.ts'
+import type { Loss } from './losses.ts'
 
 /** A container whose parts are being written. */
 export interface OpenContainer {
@@ -25,6 +26,17 @@ export const notReplicable = (
   open: OpenContainer | undefined,
   what: string,
 ): NotReplicable => new NotReplicable(name + pathTo(open), `${what} cannot be replicated`)
+
+/** The same for an object whose data would not arrive. */
+export const lost = (
+  name: string,
+  open: OpenContainer | undefined,
+  { key, what }: Loss,
+): NotReplicable =>
+  new NotReplicable(
+    name + pathTo(open) + (key === undefined ? '' : formatKey(key)),
+    `${what} cannot be replicated: send plain data, such as an object with the fields that you need`,
+  )
 
 /** The error of a value with too many containers inside each other. Most often it contains itself. */
 export function tooDeep(name: string, open: OpenContainer | undefined): NotReplicable {
@@ -51,10 +63,14 @@ function containersFrom(open: OpenContainer | undefined): readonly OpenContainer
 const pathTo = (open: OpenContainer | undefined): string =>
   containersFrom(open).map(formatStep).join('')
 
+function formatKey(key: PropertyKey): string {
+  if (typeof key !== 'string') return `[${String(key)}]`
+  return /^#?[\p{L}_$][\p{L}\d_$]*$/u.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`
+}
+
 function formatStep({ container, keys, parts, nextPart }: OpenContainer): string {
   const key = keys?.[nextPart - 1]
-  if (key !== undefined)
-    return /^[\p{L}_$][\p{L}\d_$]*$/u.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`
+  if (key !== undefined) return formatKey(key)
   if (!isInstance(container, Map)) return `[${nextPart - 1}]`
   // `parts` has keys and values in turns.
   const position = Math.ceil(nextPart / 2) - 1

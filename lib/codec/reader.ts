@@ -11,9 +11,10 @@ import {
   type RecordShape,
 } from './builders.ts'
 import { addFields } from './extraFields.ts'
-import { EXT, FORM, MAP_IN_MESSAGE, MAX_DEPTH, type Purpose } from './format.ts'
+import { BINARY, EXT, FORM, MAP_IN_MESSAGE, MAX_DEPTH, type Purpose } from './format.ts'
 import { KIND, type Heads } from './heads.ts'
 import { LEAF_DECODERS } from './leaves.ts'
+import { keepsAllData } from './level.ts'
 import { COST, isDigit } from './memory.ts'
 import { SMALL_BYTES, unpack, unpackSmall } from './msgpackr.ts'
 import { readShortName } from './names.ts'
@@ -92,6 +93,8 @@ export class Reader {
       return decodeText(bytes.subarray(at - size, at), keepsHalves)
     }
     if (kind === KIND.extension) {
+      if (type === EXT.binary && this.#isBuffer(bytes[at - size]!, size))
+        return decodeBuffer(bytes.subarray(at - size + 1, at))
       return LEAF_DECODERS.get(type)?.(bytes.subarray(at - size, at)) ?? this.#extension(type, tag)
     }
     const shape = form < FORM.map ? this.#records.get(form) : undefined
@@ -101,6 +104,11 @@ export class Reader {
       return this.purpose === 'state' ? decodeBuffer(data) : data
     }
     return this.leaf(start)
+  }
+
+  #isBuffer(binaryClass: number, size: number): boolean {
+    const isBytes = size > 0 && BINARY[binaryClass] === Uint8Array
+    return isBytes && this.purpose !== 'state' && keepsAllData()
   }
 
   /** Returns the text or scalar that the latest head has passed. */

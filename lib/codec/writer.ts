@@ -2,12 +2,14 @@ import { itemAt } from '../protocol/support/itemAt.ts'
 import { isTable, type MarkedTable } from '../protocol/support/tableMark.ts'
 import { isInstance, isPlainObject, prototypeOf } from '../protocol/support/values.ts'
 import { fieldsOfError, fieldsOfPattern, tagWithFields } from './extraFields.ts'
-import { EXT, FORM, MAX_DEPTH, MAX_HOLES, type Purpose } from './format.ts'
+import { EXT, FORM, MAX_DEPTH, MAX_HOLES, type Purpose, type RequestForm } from './format.ts'
 import { BEFORE_MAP, listHead, mapHead, tag, u32 } from './heads.ts'
 import { objectLeaf, primitiveLeaf, roughBytes, UNFIT } from './leaves.ts'
+import { keepsAllData } from './level.ts'
+import { changeOf, hasJson, lossOf } from './losses.ts'
 import { checkMemory, limit, ownMemory, tooLarge } from './memory.ts'
 import { offsetOf, pack, Raw, type Append, type Place } from './msgpackr.ts'
-import { notReplicable, tooDeep, type OpenContainer } from './openContainer.ts'
+import { lost, notReplicable, tooDeep, type OpenContainer } from './openContainer.ts'
 import type { Seen } from './pointers.ts'
 import { Records } from './records.ts'
 import { partsOfTable, TABLE_FORM, type Detach } from './tables.ts'
@@ -39,7 +41,7 @@ export class Writer {
   constructor(
     private readonly purpose: Purpose,
     private readonly name: string,
-    private readonly isRequest: boolean,
+    private readonly request: Pick<RequestForm, 'isExact'> | undefined,
     private readonly pointers?: Seen,
     private readonly detach?: Detach,
     /** In a state, the result of each `toJSON`. */
@@ -103,7 +105,7 @@ export class Writer {
   }
 
   #put(value: unknown): void {
-    if (this.isRequest) this.#count(value)
+    if (this.request !== undefined) this.#count(value)
     this.#room -= roughBytes(value)
     if (typeof value === 'object' && value !== null) return this.#putObject(value)
     const leaf = primitiveLeaf(value, this.purpose)
@@ -122,10 +124,18 @@ export class Writer {
 
   #putObject(value: object): void {
     const pointer = this.pointers?.to(value)
+    if (this.request !== undefined && !isTable(value) && keepsAllData()) this.#checkLoss(value)
     if (pointer !== undefined) this.#raw(pointer)
     else if (Array.isArray(value)) this.#putList(value, [], value)
     else if (isPlainObject(value)) this.#putFields(value)
     else this.#putInstance(value)
+  }
+
+  /** A class with `toJSON` says itself what its data is. */
+  #checkLoss(value: object): void {
+    const change = this.request?.isExact ? changeOf(value) : undefined
+    const loss = change ?? (isWrittenAsJson(value) ? undefined : lossOf(value))
+    if (loss !== undefined) throw lost(this.name, this.#open, loss)
   }
 
   #putInstance(value: object): void {
@@ -265,8 +275,11 @@ export class Writer {
   }
 }
 
-const hasJson = (value: object): value is { readonly toJSON: () => unknown } =>
-  'toJSON' in value && typeof value.toJSON === 'function'
+const isWrittenAsJson = (value: object): boolean =>
+  hasJson(value) &&
+  !isPlainObject(value) &&
+  !ArrayBuffer.isView(value) &&
+  ![Array, Map, Set, Date, ArrayBuffer].some((type) => isInstance<object>(value, type))
 
 function nameOf(value: object): string {
   const name = Object.prototype.toString.call(value).slice('[object '.length, -1)

@@ -1,13 +1,21 @@
-import { last, type Observable } from 'rxjs'
+import { EmptyError, type Observable } from 'rxjs'
 import { AbortSignals, checkSignal } from './abortSignals.ts'
 
 const signals = /* @__PURE__ */ new AbortSignals()
+
+const NONE: unique symbol = Symbol()
 
 /** Resolves with the last value of a cold call. Rejects if the call throws. Aborting unsubscribes. */
 export const answerOf = <T>(call: () => Observable<T>, signal?: AbortSignal): Promise<T> =>
   new Promise((resolve, reject) => {
     checkSignal(signal)
-    const running = call().pipe(last()).subscribe({ next: resolve, error: reject })
+    // The operator `last` would add three subscribers to each read.
+    let answer: T | typeof NONE = NONE
+    const running = call().subscribe({
+      next: (value) => (answer = value),
+      error: reject,
+      complete: () => (answer === NONE ? reject(new EmptyError()) : resolve(answer)),
+    })
     if (signal === undefined) return
     running.add(signals.add(signal, () => (reject(signal.reason as Error), running.unsubscribe())))
   })

@@ -17,6 +17,7 @@ import {
 import type { Index } from '../../lib/protocol/types.ts'
 import type { RunningHandler } from '../stop/runningHandler.ts'
 import { POLL_MS } from '../stop/work.ts'
+import { withFixedOption } from '../calls/reads/fixedQuery.ts'
 import { checkFollow } from './checks.ts'
 import { createFeed, isReader, isRemote } from './feed.ts'
 import { readView } from './readView.ts'
@@ -29,8 +30,9 @@ import type { Feed, FollowEvent, FollowOptions } from '../../lib/types/streams.t
 type Options = FollowOptions & { readonly query?: unknown }
 
 /** Implements `node.follow`. */
-export function follow<S, C>(source: Source<C>, options: Options = {}): Feed<FollowEvent<S, C>> {
-  checkFollow(options)
+export function follow<S, C>(source: Source<C>, given: Options = {}): Feed<FollowEvent<S, C>> {
+  checkFollow(given)
+  const options = withFixedOption(given)
   return createFeed((handle) =>
     defer(() => {
       let follower: LogFollower<S, C> | undefined

@@ -22,7 +22,7 @@ function clientOf({ connect }: Library, servers: readonly string[]) {
 }
 
 /** Three servers of 0.9, each of which can be replaced by one of today. */
-async function clusterOf(machine = counter) {
+async function clusterOf(machineOf: (library: Library) => object = () => counter) {
   const old = await libraryOf()
   const members = [...'abc']
   const ports = await freePorts(3)
@@ -34,6 +34,7 @@ async function clusterOf(machine = counter) {
   function start(i: number, library: Library, options = {}) {
     running[i]!.unsubscribe()
     const id = members[i]!
+    const machine = machineOf(library) as typeof counter
     const node = library.raft({
       ...{ id, members, machine, storage: storages[i]!, transport: net.join(id) },
       heartbeat: 20,
@@ -93,7 +94,7 @@ it('a client writes and acknowledges through a new follower of a leader of 0.9',
     ...counter,
     apply: (count, size) => [count + 1, 'x'.repeat(size)],
   }
-  const { old, addresses, nodes, upgrade, lead } = await clusterOf(machine)
+  const { old, addresses, nodes, upgrade, lead } = await clusterOf(() => machine)
   await upgrade(0, {})
   await lead(1)
   const wire = await Wire.to(addresses[0]!)
@@ -120,4 +121,37 @@ it('a client reconnects to servers of 0.9, and names their refusal', async () =>
   onTestFinished(() => stranger.close())
   const refused$ = stranger.connection$.pipe(filter(({ state }) => state === 'refused'))
   expect((await firstValueFrom(refused$)).code).toBe('cluster')
+})
+
+/** Notes the class of the bytes in each command, and what the codec makes of an object whose field it lacks. */
+const withCodecOf = ({ msgpack }: Library) => ({
+  initial: [] as string[],
+  apply(all: string[], bytes: Uint8Array) {
+    let inner = 'refused'
+    try {
+      inner = msgpack()
+        .encode(Object.assign([Buffer.from(bytes)], { lost: 1 }))
+        .join()
+    } catch {
+      // From level 8 on.
+    }
+    return [[...all, `${bytes.constructor.name} ${inner}`], null]
+  },
+  query: (all: string[]) => all,
+})
+
+it('a Buffer gives the same state beside servers of 0.9, and keeps its class from level 8 on', async () => {
+  const { addresses, nodes, upgrade } = await clusterOf(withCodecOf)
+  const { client } = clientOf(today, addresses)
+  const send = () => client.apply(Buffer.of(7) as never)
+  const states = () => Promise.all(nodes.map((node) => node.read('all')))
+  const asIn09 = 'Uint8Array 145,196,1,7'
+  await send()
+  await upgrade(0, {})
+  await send()
+  expect(await states()).toEqual(nodes.map(() => [asIn09, asIn09]))
+  for (const i of [1, 2]) await upgrade(i, {})
+  await eventually(() => nodes[2]!.promises.seal(8).then(yes, () => false))
+  await send()
+  expect(await states()).toEqual(nodes.map(() => [asIn09, asIn09, 'Buffer refused']))
 })

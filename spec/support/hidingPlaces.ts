@@ -104,3 +104,35 @@ export const HIDING_PLACES: Readonly<Record<string, HidingPlace>> = {
     ([a, b]) => a === b,
   ),
 }
+
+/** The places that the bytes of a request lack, with the end of the path in its error. */
+export const LOST_PLACES: Readonly<Record<string, string>> = {
+  'a field that is not enumerable': '.user',
+  'a symbol key': '[Symbol(user)]',
+  'a symbol': '.user',
+  'a prototype': '.user',
+  'a private field': '.user',
+  'a hidden getter': '.user',
+  'a function': '.user',
+  'a property of an array': '.user',
+  'a property of a Map': '.user',
+  'a property of a Set': '.user',
+  'a property of a Date': '.user',
+  'a property of a Buffer': '.user',
+}
+
+/** These are no data, and a copy cannot show them. */
+const IDENTITIES = [
+  'the identity of a frozen object',
+  'the lack of a prototype',
+  'an object that occurs twice',
+]
+
+/** The places that a request keeps or refuses. Only a check cannot write a proxy. */
+export const PLACES_IN_REQUESTS = Object.keys(HIDING_PLACES).filter(
+  (it) => !IDENTITIES.includes(it),
+)
+
+export const KEPT_PLACES = Object.entries(HIDING_PLACES).filter(
+  ([name]) => PLACES_IN_REQUESTS.includes(name) && !(name in LOST_PLACES) && name !== 'a proxy',
+)

@@ -1,6 +1,5 @@
 import type { Codec } from '../../../lib/codec.ts'
-import { fixQuery, type FixedQuery } from '../../../node/streams/queryKey.ts'
-import { InvalidRequest } from '../protocol/errors.ts'
+import { fixWithKey, QUERY, type Fixed } from '../../../lib/codec/request.ts'
 import type { Refusal } from './checks.ts'
 import { Unchecked } from './decodePiece.ts'
 import { isPassed, type Passed, type Permissions, type Verdict } from './permissions.ts'
@@ -13,22 +12,22 @@ export type Recheck = 'same' | 'changed' | NonNullable<Refusal>
 export class CheckedStream {
   readonly #request: GuardedRequest
   readonly #isWritable: boolean
-  #query: FixedQuery<unknown>
+  #query: Fixed<unknown>
 
   constructor(
     passed: Passed,
     private readonly permissions: Permissions,
     private readonly codec: Codec<unknown>,
   ) {
-    const { request, value, isWritable } = passed
-    this.#isWritable = isWritable
+    const { request, value } = passed
+    const isWritable = (this.#isWritable = permissions.mayWrite(request))
     this.#request = isWritable ? request : { ...request, bytes: NO_BYTES }
-    this.#query = isWritable ? fixQuery(value) : { key: undefined, get: () => value }
+    this.#query = isWritable ? fixWithKey(value, QUERY) : { key: '', value }
   }
 
   /** The query as the latest check that has passed it has left it. A running check does not change that. */
   get value(): unknown {
-    return this.#query.get()
+    return this.#query.value
   }
 
   /** Each check gets the query as the client sent it, or one that adds a prefix would add it twice. */
@@ -42,13 +41,9 @@ export class CheckedStream {
   #take(verdict: Verdict): Recheck {
     if (!isPassed(verdict)) return verdict
     if (!this.#isWritable) return 'same'
-    try {
-      const next = fixQuery(verdict.value)
-      if (next.key !== undefined && next.key === this.#query.key) return 'same'
-      this.#query = next
-      return 'changed'
-    } catch {
-      return new InvalidRequest('the check of the server has left a value that cannot be read')
-    }
+    const next = fixWithKey(verdict.value, QUERY)
+    if (next.key === this.#query.key) return 'same'
+    this.#query = next
+    return 'changed'
   }
 }

@@ -68,7 +68,7 @@ export class ClientCommands<C, R, Q, A> implements ResponseSink<R> {
     try {
       node.submit(value as C, callback, options)
     } catch (error) {
-      // A check can write what the codec refuses.
+      // A schema can give what the codec refuses.
       callback.failed(error)
     }
   }

@@ -68,7 +68,7 @@ export class ClientHandler<C, R, Q, A> implements Recipient, Ending {
     this.pongs = new Pongs(connection)
     this.#open = new OpenRequests(memory, this.#responses, listener.entrance)
     this.#sessions = new ClientSessions(node, checks)
-    this.#permissions = new Permissions(checks, this.#sessions, caller)
+    this.#permissions = new Permissions(checks, this.#sessions, caller, node.codec)
     this.#first = new FirstCommand(checks, memory)
     this.#commands = new ClientCommands(listener, {
       connection,
@@ -222,7 +222,7 @@ export class ClientHandler<C, R, Q, A> implements Recipient, Ending {
   #serve(passed: Passed): undefined {
     switch (passed.request.type) {
       case 'sessionFor':
-        return this.#openSession(passed.keep())
+        return this.#openSession(passed)
       case 'propose':
         return this.#commands.propose(passed)
       case 'query':

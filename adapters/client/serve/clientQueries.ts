@@ -1,6 +1,5 @@
 import { finalize } from 'rxjs'
 import { innerOf } from '../../../lib/boundary/operatorRows.ts'
-import { asChecked } from '../../../lib/boundary/thread.ts'
 import { noMemory } from '../../../lib/support/clientMemory.ts'
 import { encodeAnswer } from './encodeAnswer.ts'
 import type { Listener } from './listener.ts'
@@ -34,7 +33,7 @@ export class ClientQueries<C, R, Q, A> {
       )
     }
     // The errors of a client must not hold up those of the application.
-    const answer$ = innerOf(node, 'query')(asChecked(node, value as Q), { consistency })
+    const answer$ = innerOf(node, 'query')(value as Q, { consistency })
     this.requests.track(id, answer$.subscribe({ next, error }))
   }
 

@@ -15,7 +15,6 @@ import {
 } from 'rxjs'
 import { boundaryOf } from '../../../lib/boundary/boundary.ts'
 import { innerOf } from '../../../lib/boundary/operatorRows.ts'
-import { asChecked } from '../../../lib/boundary/thread.ts'
 import { FOR_CLIENT } from '../../../lib/support/clientMemory.ts'
 import type { RaftNode } from '../../../lib/types/node.ts'
 import type { CheckedStream } from './checkedStream.ts'
@@ -44,7 +43,7 @@ export function liveAnswers<C, R, Q, A>(
   const follow = (query: CheckedStream) =>
     new Observable<A>((subscriber) => {
       const answers$ = defer(() =>
-        innerOf(node, 'liveQuery')(asChecked(node, query.value as Q), FOR_CLIENT as never),
+        innerOf(node, 'liveQuery')(query.value as Q, FOR_CLIENT as never),
       )
       const begin = () => answers$.subscribe(subscriber)
       behind$.subscribe(subscriber)
@@ -60,8 +59,7 @@ export function liveAnswers<C, R, Q, A>(
 export const lastAnswer = <C, R, Q, A>(
   node: RaftNode<C, R, Q, A>,
   query: CheckedStream,
-): Observable<A> =>
-  innerOf(node, 'liveQuery')(asChecked(node, query.value as Q)).pipe(take(1), hideFailureOf(node))
+): Observable<A> => innerOf(node, 'liveQuery')(query.value as Q).pipe(take(1), hideFailureOf(node))
 
 /** The failure of a node is not the error of the query, and may quote the data of others. */
 const hideFailureOf = <A>(node: object): MonoTypeOperatorFunction<A> =>

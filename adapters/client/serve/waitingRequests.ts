@@ -1,7 +1,7 @@
 import type { Unsubscribable } from 'rxjs'
 import { Fifo } from '../../../lib/protocol/support/fifo.ts'
 import { clientMemory, Holding } from '../../../lib/support/clientMemory.ts'
-import { isPassed, type Ruling, type Verdict } from './permissions.ts'
+import type { Ruling, Verdict } from './permissions.ts'
 import type { ClientRequest } from './requestTable.ts'
 
 /** Requests of one connection that may wait for checks: twice what a client has in flight by default. */
@@ -50,13 +50,11 @@ export class WaitingRequests {
     const { keepsOrder } = request.row
     this.#size++
     if (keepsOrder) this.#inOrder.push(waiting)
-    if (isPassed(ruling)) ruling.keep()
-    else if (ruling instanceof Promise) {
+    if (ruling instanceof Promise) {
       void ruling.then((verdict) => {
         waiting.ruling = verdict
         if (!keepsOrder) this.#serve(waiting)
         else if (this.#inOrder.first === waiting) this.#serveInOrder()
-        else if (isPassed(verdict)) verdict.keep()
       })
     }
     return { unsubscribe: () => void (waiting.isOver = true) }

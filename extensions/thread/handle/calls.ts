@@ -14,17 +14,12 @@ import type {
 import { validateRequestId } from '../../../node/calls/proposals/createPropose.ts'
 import { checkStopTimeout } from '../../../node/stop/work.ts'
 import { LEAVE_TIMEOUT_MS, ON_PAUSE, type OnPause } from '../../replica/leaveInSteps.ts'
-import type { SentCommand } from '../link/commands.ts'
 import { ITEM } from '../link/items.ts'
 import type { Recode } from '../link/shapes.ts'
 import type { Life } from './life.ts'
 import type { StopTasks } from './stopTasks.ts'
 
 type Progress = ProposalProgress<unknown>
-
-/** The codec reuses its memory. */
-const copyOf = (sent: SentCommand): SentCommand =>
-  ArrayBuffer.isView(sent) ? new Uint8Array(sent) : sent
 
 /** The counterpart of `host/calls.ts`. */
 export function callsOf(life: Life, recode: Recode, tasks: StopTasks) {
@@ -54,14 +49,14 @@ export function callsOf(life: Life, recode: Recode, tasks: StopTasks) {
         : new Promise((next, fail) => {
             const error = (cause: unknown): void => fail(boundary.rejection(cause))
             const call = ['apply', life.encode(command), options?.timeout] as const
-            const isShort = options?.timeout === undefined && ArrayBuffer.isView(call[1])
+            const isShort = options?.timeout === undefined
             caller.open(call, { next, error, complete: noop }, isShort ? ITEM.apply : ITEM.open)
           }),
 
     propose(command: unknown, given: ProposeOptions = {}): Observable<Progress> {
       if (given.request) validateRequestId(given.request)
       const key = ++lastKey
-      const sent: { bytes?: SentCommand; applied?: Progress } = {}
+      const sent: { bytes?: Uint8Array; applied?: Progress } = {}
       // Nobody can tell when the last retry has come, unless it has succeeded.
       const onProgress = (progress: Progress): void => {
         if (progress.type !== 'applied' || !proposals.unregister(sent)) return
@@ -72,7 +67,8 @@ export function callsOf(life: Life, recode: Recode, tasks: StopTasks) {
         const { applied, bytes } = sent
         if (applied !== undefined) return of({ ...applied })
         if (life.hasEnded) throw new Stopped(bytes ? 'unknown' : 'none', caller.errors.failure)
-        sent.bytes ??= copyOf(life.encode(command))
+        // The codec reuses its memory.
+        sent.bytes ??= new Uint8Array(life.encode(command))
         if (bytes === undefined) proposals.register(sent, key, sent)
         return caller
           .stream<Progress>('propose', key, sent.bytes, optionsFor('node.propose', given))

@@ -7,7 +7,6 @@ import { Stopped } from '../../../lib/protocol/errors.ts'
 import { monotonicScheduler as scheduler } from '../../../lib/support/monotonic.ts'
 import { reportUnhandledError } from '../../../lib/support/report.ts'
 import type { Call, Caller } from '../link/caller.ts'
-import { withOriginal, type SentCommand } from '../link/commands.ts'
 import type { Thrown } from '../link/errors.ts'
 import type { Facts } from '../link/shapes.ts'
 import { Withdrawals } from './withdrawals.ts'
@@ -31,7 +30,7 @@ export class Life {
 
   constructor(
     readonly caller: Caller,
-    private readonly facts: Facts,
+    facts: Facts,
     codec: Codec<unknown>,
   ) {
     this.#commands = forNewCommands(codec)
@@ -72,11 +71,10 @@ export class Life {
   }
 
   /** Each command passes here on its way to the node. Throws the error of the codec. */
-  encode(command: unknown, encoded?: Uint8Array): SentCommand {
+  encode(command: unknown, encoded?: Uint8Array): Uint8Array {
     const bytes = encoded ?? this.#commands.encode(command)
-    const sent = this.facts.needsOriginals && !encoded ? withOriginal(bytes, command) : bytes
     if (this.#proposing$.observed) this.#proposing$.next(command)
-    return sent
+    return bytes
   }
 
   /** A stream that ends with the node. */

@@ -17,6 +17,7 @@ import { FOR_CLIENT } from '../../../lib/support/clientMemory.ts'
 import { ALL_PARTS, type OwnerTest } from '../../../lib/support/hiddenParts.ts'
 import type { BackupOptions } from '../../../lib/types/node.ts'
 import type { ConsumeOptions, FollowOptions } from '../../../lib/types/streams.ts'
+import { withFixed, withFixedOption } from '../../../node/calls/reads/fixedQuery.ts'
 import { checkConsume, checkConsumerName, checkFollow } from '../../../node/streams/checks.ts'
 import { createFeed, isReader } from '../../../node/streams/feed.ts'
 import { orUnwatched } from '../../../node/streams/orUnwatched.ts'
@@ -34,13 +35,13 @@ export const streamsOf = (life: Life, recode: Recode, onBackup: () => void) => (
   history: (from: number, limit?: number) => life.ask<object[]>('history', from, limit).map(recode),
 
   liveQuery: (query: unknown, isEqual?: unknown) =>
-    life
-      .stream('liveQuery', query, isEqual === FOR_CLIENT)
-      .pipe(typeof isEqual === 'function' ? distinctUntilChanged(isEqual as never) : identity),
+    withFixed(query, (fixed) => life.stream('liveQuery', fixed, isEqual === FOR_CLIENT)).pipe(
+      typeof isEqual === 'function' ? distinctUntilChanged(isEqual as never) : identity,
+    ),
 
   follow(given: FollowOptions = {}) {
     checkFollow(given)
-    const { signal, ...options } = optionsFor('node.follow', given)
+    const { signal, ...options } = withFixedOption(optionsFor('node.follow', given))
     const read = (reader: (event: object) => unknown) => {
       const event$ = life.stream<Paced<object>>('read', options)
       return paced(life, event$.pipe(map(([it, turn]) => [recode(it), turn] as const)), reader)

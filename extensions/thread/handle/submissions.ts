@@ -7,7 +7,6 @@ import { callSafely } from '../../../lib/support/report.ts'
 import type { SubmitObserver, SubmitOptions } from '../../../lib/types/node.ts'
 import { validateRequestId } from '../../../node/calls/proposals/createPropose.ts'
 import type { Submitted } from '../host/submissions.ts'
-import { bytesOf } from '../link/commands.ts'
 import type { Report } from '../link/shapes.ts'
 import type { Life } from './life.ts'
 
@@ -60,7 +59,7 @@ export class Submissions {
       hasProgress: observer.queued !== undefined || observer.committed !== undefined,
       refusals: this.#refusals,
     }
-    const reports = this.#track(options, observer, share, bytesOf(bytes).length + BASE_BYTES)
+    const reports = this.#track(options, observer, share, bytes.length + BASE_BYTES)
     this.life.caller.open(['submissions.submit', bytes, options], reports)
     if (ordered && !this.#isPolling) this.#poll()
   }

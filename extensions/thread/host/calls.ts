@@ -3,7 +3,6 @@ import type { LeaveOptions, ReplicaNode } from 'rxraft/replica'
 import { ENCODED } from '../../../lib/support/relayed.ts'
 import type { ApplyOptions, ProposeOptions } from '../../../lib/types/node.ts'
 import { ON_PAUSE } from '../../replica/leaveInSteps.ts'
-import { bytesOf, type SentCommand } from '../link/commands.ts'
 import type { Recode } from '../link/shapes.ts'
 
 export type AnyReplica = ReplicaNode<unknown, unknown, unknown, unknown>
@@ -22,14 +21,14 @@ export const abortable = (
   })
 
 /** The calls that take a command, a signal or a callback. */
-export function callsOf(node: AnyReplica, decode: (sent: SentCommand) => unknown, recode: Recode) {
+export function callsOf(node: AnyReplica, decode: (sent: Uint8Array) => unknown, recode: Recode) {
   const proposals = new Map<number, Observable<object>>()
   return {
-    apply: (sent: SentCommand, timeout?: number) =>
-      node.apply(decode(sent), { timeout, [ENCODED]: bytesOf(sent) } as ApplyOptions),
+    apply: (sent: Uint8Array, timeout?: number) =>
+      node.apply(decode(sent), { timeout, [ENCODED]: sent } as ApplyOptions),
 
     /** Emits the index and the term of each `onQueued`, and then the result alone. */
-    watchApply: (sent: SentCommand, timeout?: number) =>
+    watchApply: (sent: Uint8Array, timeout?: number) =>
       abortable(async (signal, report) => [
         await node.apply(decode(sent), {
           ...(timeout !== undefined && { timeout }),
@@ -39,7 +38,7 @@ export function callsOf(node: AnyReplica, decode: (sent: SentCommand) => unknown
       ]),
 
     /** All subscriptions of one proposal share its Observable, so that the command is applied once. */
-    propose(key: number, sent: SentCommand, options: ProposeOptions) {
+    propose(key: number, sent: Uint8Array, options: ProposeOptions) {
       if (!proposals.has(key)) proposals.set(key, node.propose(decode(sent), options))
       return proposals.get(key)!.pipe(map(recode))
     },

@@ -7,7 +7,6 @@ import type { Codec } from '../../../lib/codec.ts'
 import { decodeRequest } from '../../../lib/codec/decode.ts'
 import { withinHeap } from '../../../lib/codec/heap.ts'
 import { setArchive, type ArchiveRecord } from '../../../lib/support/archives.ts'
-import type { Ruled } from '../../../lib/support/commandRules.ts'
 import type { ClientCounts, RefusalReason } from '../../../lib/types/toolTypes.ts'
 import { logTapOf } from '../../../node/backup/logTap.ts'
 import type { MetricsOptions } from '../../../node/metrics/metrics.ts'
@@ -16,7 +15,6 @@ import { clockReaches, hasChanged } from '../../../operators/proposeWhenDue.ts'
 import { logApplied } from '../../../operators/whileLeader.ts'
 import type { ReplicaEvent } from '../../replica/rules/state.ts'
 import type { Callee } from '../link/callee.ts'
-import { commandOf, mayHaveSchemas, type SentCommand } from '../link/commands.ts'
 import { recoder, type Facts, type Setup } from '../link/shapes.ts'
 import { callsOf, type AnyReplica } from './calls.ts'
 import { lifeOf, pulses } from './life.ts'
@@ -55,8 +53,7 @@ export function serve(replica: AnyReplica, callee: Callee, host: Host): void {
   const { options } = host
   const { codec, tools } = node
   const decode = (bytes: Uint8Array) => decodeRequest(codec, bytes, 'command', NO_METER, 0)
-  const measured = (bytes: Uint8Array) => withinHeap(decode, bytes)
-  const commands = (sent: SentCommand) => commandOf(sent, measured, callee.errors)
+  const commands = (bytes: Uint8Array) => withinHeap(decode, bytes)
   const heartbeat = options.heartbeat ?? DEFAULT_HEARTBEAT
   const withdrawals = new Withdrawals(node, callee, heartbeat)
   const turns = new Turns(callee, withdrawals)
@@ -67,7 +64,6 @@ export function serve(replica: AnyReplica, callee: Callee, host: Host): void {
     heartbeat,
     timeouts: boundary.timing.timeouts!,
     maxCommandBytes: tools.maxCommandBytes,
-    needsOriginals: !options.codec && mayHaveSchemas((options.machine as Ruled)?.commandRules),
   }
   let isResumed = false
   callee.root = {

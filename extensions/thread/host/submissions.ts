@@ -3,7 +3,6 @@ import { isRaftError, Overloaded, type Outcome } from '../../../lib/protocol/err
 import { ATTEMPT, type Attempt } from '../../../lib/support/attempt.ts'
 import { RELAYED } from '../../../lib/support/relayed.ts'
 import type { SubmitObserver, SubmitOptions } from '../../../lib/types/node.ts'
-import { bytesOf, type SentCommand } from '../link/commands.ts'
 import type { Errors } from '../link/errors.ts'
 import type { Report } from '../link/shapes.ts'
 import type { AnyReplica } from './calls.ts'
@@ -24,7 +23,7 @@ class Submission implements SubmitObserver<unknown> {
   refusal: { error?: Error } | undefined
 
   constructor(
-    readonly sent: SentCommand,
+    readonly sent: Uint8Array,
     readonly options: Submitted,
     readonly subscriber: Subscriber<Report>,
     private readonly errors: Errors,
@@ -74,7 +73,7 @@ export class Submissions {
 
   constructor(
     private readonly node: AnyReplica,
-    private readonly decode: (sent: SentCommand) => unknown,
+    private readonly decode: (sent: Uint8Array) => unknown,
     private readonly errors: Errors,
   ) {
     const release = (): void => {
@@ -86,7 +85,7 @@ export class Submissions {
     node.drain$.subscribe({ next: release, error: release, complete: release })
   }
 
-  submit(sent: SentCommand, options: Submitted): Observable<Report> {
+  submit(sent: Uint8Array, options: Submitted): Observable<Report> {
     return new Observable((subscriber) => {
       const submission = new Submission(sent, options, subscriber, this.errors)
       this.#open.set(options.key, submission)
@@ -133,7 +132,7 @@ export class Submissions {
     const { sent, options } = submission
     const refusal: Submission['refusal'] = (submission.refusal = {})
     try {
-      const own = { ...options, encoded: bytesOf(sent), [RELAYED]: options.isRelayed }
+      const own = { ...options, encoded: sent, [RELAYED]: options.isRelayed }
       this.node.submit(this.decode(sent), submission, own)
     } catch (error) {
       refusal.error = error as Error

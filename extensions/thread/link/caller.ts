@@ -2,14 +2,10 @@ import { noop, Observable, type Observer } from 'rxjs'
 import { Stopped } from '../../../lib/protocol/errors.ts'
 import type { Errors, Thrown } from './errors.ts'
 import { ITEM, Outbox, readItems, type ItemCode } from './items.ts'
-import { RULES } from './values/parts.ts'
 import type { CallerWire } from './wire.ts'
 
 /** The path of a member in the node's thread, such as `node.tools.peer`, and its arguments. */
 export type Call = readonly [path: string, ...values: unknown[]]
-
-/** The calls that take a query. All others take only data of rxraft. */
-const WITH_QUERY = new Set(['node.query', 'node.tools.askMachine', 'liveQuery', 'read', 'follow'])
 
 /** The application's side of the link. All calls of one turn cross together, and keep their order. */
 export class Caller {
@@ -33,7 +29,6 @@ export class Caller {
     while (this.#open.has(this.#lastId))
     const id = this.#lastId
     if (code === ITEM.apply) this.#outbox.addBytes(code, id, call[1] as Uint8Array)
-    else if (WITH_QUERY.has(call[0])) this.#outbox.addValue(code, id, call, RULES.query)
     else this.#outbox.add(code, id, call, call[0])
     this.#open.set(id, observer)
     return id

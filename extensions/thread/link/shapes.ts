@@ -22,8 +22,6 @@ export interface Facts {
   readonly heartbeat: Millis
   readonly timeouts: Readonly<Record<'propose' | 'query', Millis>>
   readonly maxCommandBytes: number
-  /** Whether a schema needs more of a command than its bytes. Only a codec of the application knows how to copy its commands. */
-  readonly needsOriginals: boolean
 }
 
 /**

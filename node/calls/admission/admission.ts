@@ -5,7 +5,8 @@ import { CommandFailed, messageOf, Timeout } from '../../../lib/protocol/errors.
 import { codeOf } from '../../../lib/protocol/errors/raftError.ts'
 import { leaderOf, type State } from '../../../lib/protocol/state.ts'
 import type { Millis } from '../../../lib/protocol/types.ts'
-import type { Codec } from '../../../lib/codec.ts'
+import { isDefaultCodec, type Codec } from '../../../lib/codec.ts'
+import { COMMAND, fix } from '../../../lib/codec/request.ts'
 import { forNewCommands, withinHeap } from '../../../lib/codec/heap.ts'
 import { checkMemory, memoryOfValue } from '../../../lib/codec/memory.ts'
 import { copyState } from '../../../lib/support/copyState.ts'
@@ -168,12 +169,13 @@ export class Admission<C> {
   }
 
   #validate(rule: CommandRule, command: C, passage: Passage<C>): Awaitable<C> {
-    // A schema visits a shared object once for each place.
-    withinHeap(checkCommand, command)
-    const isPrompt = this.#isPrompt.get(rule)
+    // A schema sees what a client or a thread would send. It visits a shared object once for each place.
+    const isPlain = isDefaultCodec(this.context.settings.codec)
+    const own = withinHeap(isPlain ? fixCommand : checkCommand, command) as C
+    const isPrompt = isPlain || this.#isPrompt.get(rule)
     try {
       // A slow schema reads the command after the call has returned. The codec may know only the schema's output.
-      const valid = rule.validate!(isPrompt ? command : copyState(command)) as Awaitable<C>
+      const valid = rule.validate!(isPrompt ? own : copyState(own)) as Awaitable<C>
       if (!isPending(valid)) {
         if (isPrompt === undefined) this.#isPrompt.set(rule, true)
         return valid
@@ -235,7 +237,9 @@ export class Admission<C> {
 const mustWait = (state: State, awaitsLeader: boolean): boolean =>
   awaitsLists(state) && (awaitsLeader || leaderOf(state) !== undefined)
 
-const checkCommand = (command: unknown): void => checkMemory(command, 'command')
+const fixCommand = (command: unknown): unknown => fix(command, COMMAND)
+
+const checkCommand = (command: unknown): unknown => (checkMemory(command, 'command'), command)
 
 const refusal = (cause: unknown): CommandFailed => new CommandFailed(0, cause)
 

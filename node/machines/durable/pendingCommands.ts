@@ -1,6 +1,7 @@
 import { mapPayloads, type Batch } from '../../../lib/protocol/batch.ts'
 import type { AppliedBatch } from '../../../lib/protocol/events.ts'
 import type { Stamp } from '../../../lib/protocol/entries/stamps.ts'
+import { withEntryLevel } from '../../../lib/support/entryLevel.ts'
 import type { DurableEntry, DurableResult } from '../../../lib/types/durableMachine.ts'
 import { undecodable } from '../commandsIn.ts'
 import type { DecodedCommands } from '../decodedCommands.ts'
@@ -49,9 +50,11 @@ export class PendingCommands<C> {
   /** A machine may keep it until its commit, so it refers to no decoded command. */
   get decodeAgain(): (i: number) => C {
     const [sources, commands] = [this.#sources, this.commands]
+    const level = this.journal.facts.seal
     return (i) => {
       const [bytes, start, end] = sources[i]!
-      return commands.decode(new Uint8Array(bytes.subarray(start, end)), 0, end - start)
+      const own = new Uint8Array(bytes.subarray(start, end))
+      return withEntryLevel(level, () => commands.decode(own, 0, own.length))
     }
   }
 
@@ -74,7 +77,9 @@ export class PendingCommands<C> {
   readonly #addOne: Apply<C, unknown> = (bytes, start, end, index, term) => {
     let command: C
     try {
-      command = this.commands.decode(this.#copy, start, end)
+      command = withEntryLevel(this.journal.facts.seal, () =>
+        this.commands.decode(this.#copy, start, end),
+      )
     } catch (cause) {
       return { ...undecodable<C>(bytes.subarray(start, end), index, term, cause), ok: false }
     }

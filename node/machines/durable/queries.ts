@@ -1,7 +1,6 @@
 import type { Observer } from 'rxjs'
 import { trackingOf, type Tracked } from '../../../lib/results/tracked.ts'
 import type { Awaitable, DurableMachine } from '../../../lib/types/durableMachine.ts'
-import { asAsked } from '../asAsked.ts'
 import type { View } from '../driver.ts'
 import { isPromise, wait, type Task } from './tasks.ts'
 
@@ -37,10 +36,8 @@ export class Queries<Q, A> {
 
   #submit<T>(query: Q, observer: Observer<T>, ask: (query: Q) => Awaitable<T>): void {
     if (this.refusal !== undefined) return observer.error(this.refusal)
-    if (this.#waiting !== undefined) {
-      const asked = asAsked(query)
-      return void this.#waiting.push(() => this.#submit(asked(), observer, ask))
-    }
+    if (this.#waiting !== undefined)
+      return void this.#waiting.push(() => this.#submit(query, observer, ask))
     const emit = (result: T): void => {
       this.#running.delete(observer)
       observer.next(result)

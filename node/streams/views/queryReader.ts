@@ -59,13 +59,9 @@ export class QueryReader extends Reader {
   constructor(
     private readonly queries: Queries,
     private readonly key: unknown,
-    private readonly getQuery: () => unknown,
+    private readonly query: unknown,
   ) {
     super()
-  }
-
-  private get query(): unknown {
-    return this.getQuery()
   }
 
   get title(): string {
@@ -89,7 +85,7 @@ export class QueryReader extends Reader {
     this.#add(recipient)
     if (this.#recipients.size === 1) return queries.queue.add(this, queries.isCounted)
     // The last result may be out of date, or from a server that differs by now, so a newcomer reads once by itself.
-    const own = new QueryReader(queries, this.key, this.getQuery)
+    const own = new QueryReader(queries, this.key, this.query)
     own.#content = this.#content
     own.#add(recipient)
     queries.queue.add(own, queries.isCounted)

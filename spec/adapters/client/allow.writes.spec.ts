@@ -8,8 +8,8 @@ import { msgpack } from '../../../lib/codec.ts'
 import { Overloaded } from '../../../lib/protocol/errors.ts'
 import { defineMachine } from '../../../node/main.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
-import { HIDING_PLACES } from '../../support/hidingPlaces.ts'
-import { ALL, IN_A_HURRY, yes } from './allowRig.ts'
+import { HIDING_PLACES, KEPT_PLACES, LOST_PLACES } from '../../support/hidingPlaces.ts'
+import { ALL, IN_A_HURRY, logged, yes } from './allowRig.ts'
 import { TestCluster, useWireHere } from './harness.ts'
 import { RawCaller, type RequestType } from './rawCaller.ts'
 
@@ -144,12 +144,12 @@ describe('commands', () => {
   }
   describe.each([true, false])('with ordered: %s', (ordered) => {
     it.each([
-      ['a function', yes, 'command.user', msgpack()],
+      ['a function', yes, 'wrote no plain data', msgpack()],
       ['too much', 'x'.repeat(2000), '1024', msgpack()],
-      ['what its own codec refuses', 1n, 'BigInt', json],
+      ['what its own codec refuses', 1n, 'wrote no plain data', json],
     ])('a check that writes %s fails that one command', async (_, user, words, codec) => {
       const check = (value: Named) => value.user !== 'ann' || Boolean((value.user = user))
-      const { sites } = await open(allowWith(check), { codec, maxCommandBytes: 1024 })
+      const { sites } = await open(allowWith(check), { codec, maxCommandBytes: 1024, log: yes })
       const client = sites.client({ ordered, codec: codec as never })
       const calls = ['ann', 'bob', 'ann', 'bob'].map((name) =>
         client.apply({ ...POST, user: name } as never).catch((error: unknown) => error),
@@ -157,12 +157,6 @@ describe('commands', () => {
       const error = { outcome: 'none', message: expect.stringContaining(words) as unknown }
       expect(await Promise.all(calls)).toMatchObject([error, 'bob', error, 'bob'])
     })
-  })
-
-  it('a schema gets what a check has written before the codec does', async () => {
-    const check = (value: Named) => Boolean((value.user = { toString: () => 'bob' }))
-    const client = (await open(allowWith(check))).sites.client()
-    expect(await client.apply({ ...POST, type: 'schema' } as never)).toBe('bob')
   })
 
   it.each([
@@ -178,12 +172,40 @@ describe('commands', () => {
   })
 })
 
+class Account {
+  readonly tenant = 'bob'
+}
+
+const hidden = (name: string) => HIDING_PLACES[name]!.hide('bob')
+
+it('a check that writes no plain data refuses its query or topic, and the log names the field', async () => {
+  let user: unknown
+  const { messages, log } = logged('check-failed')
+  const { sites } = await open(
+    allowWith((value) => Boolean((value.user = user))),
+    { log },
+  )
+  const client = sites.client()
+  const objects = [new Account(), new URL('https://example.com'), hidden('a proxy')]
+  for (user of [...objects, ...Object.keys(LOST_PLACES).map(hidden)]) {
+    const calls = [
+      client.query(POSTS as never),
+      client.liveQuery(POSTS as never),
+      client.watch(POSTS, 1),
+    ]
+    for (const call$ of calls)
+      await expect(firstValueFrom<unknown>(call$)).rejects.toThrow('wrote no plain data')
+  }
+  expect(messages[0]).toContain(
+    'query.user: an object of a class cannot be replicated: send plain data',
+  )
+})
+
 describe('live queries', () => {
   const shared = ['']
   it.each<[string, (user: string) => unknown]>([
     ['a string', (user) => user],
     ['an array that changes in place', (user) => shared.fill(user)],
-    ['what cannot be encoded', (user) => ({ toString: () => user })],
   ])('each answer is for the user of its own check, written as %s', async (_, form) => {
     let user = 'admin'
     const { sites, node } = await open(allowWith((value) => Boolean((value.user = form(user)))))
@@ -229,7 +251,7 @@ describe('live queries', () => {
     expect(seen).toEqual(expected.map((it) => expect.stringContaining(it) as unknown))
   })
 
-  it.each(Object.entries(HIDING_PLACES))(
+  it.each(KEPT_PLACES)(
     'each answer is for the user of its own check, who is in %s',
     async (_, { hide, find }) => {
       let user = 'ann'

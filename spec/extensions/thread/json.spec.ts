@@ -1,9 +1,9 @@
-// An object of a class crosses as its `toJSON`, as in 0.8, and loses nothing that a check has written.
+// An object of a class crosses as its `toJSON`.
 import { deepStrictEqual } from 'node:assert'
-import { defineMachine, msgpack, type NodeOf } from 'rxraft'
+import { defineMachine, type NodeOf } from 'rxraft'
 import { replicaInMemory } from 'rxraft/replica'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { asChecked } from '../../../lib/boundary/thread.ts'
+import { message } from '../../../lib/codec.ts'
 import { handleOf } from './inProcess.ts'
 
 class Shown {
@@ -52,7 +52,6 @@ const machine = defineMachine({
   queries: {
     make: (_, named: { name: string }) => make(named),
     look: (_, { value }: { value: unknown }) => [typeof value, value],
-    fields: (_, { value }: { value: object }) => ({ ...value }),
   },
 })
 
@@ -80,7 +79,7 @@ describe.each(['read', 'apply'] as const)('a result of %s', (way) => {
     const user = (await get('user')) as User
     const json = { id: 1, role: 'staff' }
     deepStrictEqual(user, json)
-    expect([{ ...user }, msgpack().decode(msgpack().encode(user))]).toEqual([json, json])
+    expect([{ ...user }, message('').decode(message('').encode(user))]).toEqual([json, json])
     expect(user.password).toBe('secret')
   })
 
@@ -88,14 +87,4 @@ describe.each(['read', 'apply'] as const)('a result of %s', (way) => {
     const user = Object.assign((await get('user')) as object, { id: 2 })
     expect(JSON.stringify(user)).toBe('{"id":2,"role":"staff"}')
   })
-})
-
-it.each([
-  ['the application', false, new User(), { id: 1, key: 1, role: 'staff', password: 'secret' }],
-  ['a check', true, new User(), { id: 1, key: 1, role: 'admin', password: 'secret' }],
-  ['a check', true, new Shown('abc'), { tenant: 'bob' }],
-  ['a check', true, new Shown([1]), { tenant: 'bob' }],
-])('a query of %s keeps the fields that its JSON lacks: %#', async (_, isCheck, value, fields) => {
-  const query = { type: 'fields', value } as const
-  expect(await handle.read(isCheck ? asChecked(handle, query) : query)).toEqual(fields)
 })

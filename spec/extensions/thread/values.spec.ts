@@ -1,4 +1,4 @@
-// A value crosses as `replica()` would give it, or its use fails and names the field.
+// A result crosses as `replica()` would give it, or its use fails and names the field.
 import { inspect } from 'node:util'
 import { filter, firstValueFrom, lastValueFrom } from 'rxjs'
 import { z } from 'zod'
@@ -162,14 +162,6 @@ const FAILS = {
   'a promise that toJSON hides': 'value.connection.opened',
 }
 
-const FAILS_IN_QUERIES: Record<string, string> = {
-  ...FAILS,
-  'a private field': 'value.user',
-  'a hidden getter': 'value.user',
-  'a getter of a class': 'value.tenant',
-  'a getter that leads on for ever': 'value.twin',
-}
-
 const FAILS_IN_RESULTS: Record<string, string> = {
   ...FAILS,
   'a getter that leads on for ever': 'value.twin',
@@ -198,11 +190,9 @@ const machine = defineMachine({
   },
   queries: {
     make: (_, named: Named) => make(named),
-    look: (_, query: Named & { value: unknown }) => look(query),
     fail(): never {
       throw Object.assign(new Refused('no'), { errors: [1], toString: () => 'refused' })
     },
-    copy: (_, query: object) => ({ ...query, [LOCAL]: undefined, ...query })[LOCAL],
   },
 })
 
@@ -219,24 +209,6 @@ async function check(name: string, field: string | undefined, call: () => Promis
   if (field !== undefined) return expect(call()).rejects.toThrow(field)
   expect(await call()).toStrictEqual(look({ name, ...make({ name }) }))
 }
-
-const ASKS: Record<
-  string,
-  (query: { type: 'look' } & Parameters<typeof look>[0]) => Promise<unknown>
-> = {
-  read: (query) => handle.read(query),
-  liveQuery: (query) => firstValueFrom(handle.liveQuery(query)),
-  follow: async (query) =>
-    Reflect.get(await firstValueFrom(handle.follow({ query })), 'state') as unknown,
-}
-
-describe.each(Object.keys(ASKS))('a query of %s', (way) => {
-  it.each(Object.keys(SAMPLES))('has %s, or fails and names it', (name) =>
-    check(name, FAILS_IN_QUERIES[name], () =>
-      ASKS[way]!({ type: 'look', name, ...make({ name }) }),
-    ),
-  )
-})
 
 const GETS: Record<string, (call: { type: 'make' } & Named) => Promise<unknown>> = {
   read: (call) => handle.read(call),
@@ -262,12 +234,6 @@ describe.each(Object.keys(GETS))('a result of %s', (way) => {
   )
 })
 
-it('a copy of a query does not lose a symbol key in silence', async () => {
-  await expect(handle.read({ type: 'copy', [LOCAL]: 'bob' } as never)).rejects.toThrow(
-    'Symbol(local)',
-  )
-})
-
 it('a result shows a client nothing that its `toJSON` hides', async () => {
   const result = await handle.apply({ type: 'user' })
   expect(JSON.stringify(result)).toBe('{"id":1}')
@@ -277,17 +243,6 @@ it('a result shows a client nothing that its `toJSON` hides', async () => {
 it('a thrown error has its getters and fields, and gives a text', async () => {
   const error = (await handle.read({ type: 'fail' }).catch((it: unknown) => it)) as Refused
   expect([error.status, { ...error }, String(error)]).toEqual([403, { errors: [1] }, 'Error: no'])
-})
-
-it('a query calls no getter of a class, which may load from a database', async () => {
-  let calls = 0
-  const value = Object.create({
-    get orders() {
-      return ++calls
-    },
-  }) as object
-  await handle.read({ type: 'look', name: 'a field', value })
-  expect(calls).toBe(0)
 })
 
 describe.each(['apply', 'propose', 'submit'])('the schema of a command of %s', (way) => {

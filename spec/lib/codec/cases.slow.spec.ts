@@ -8,11 +8,7 @@ const command = msgpack<unknown>()
 const sent = (value: unknown): unknown => command.decode(new Uint8Array(command.encode(value)))
 
 class Point {
-  readonly #secret = 1
   constructor(readonly x: number) {}
-  get sum(): number {
-    return this.x + this.#secret
-  }
 }
 
 class Money {
@@ -62,7 +58,7 @@ describe('a command arrives as it was proposed', () => {
   })
 
   it.each([
-    ['a buffer', Buffer.from('ab'), Uint8Array.of(97, 98)],
+    ['a buffer', Buffer.from('ab'), Buffer.of(97, 98)],
     ['a class of its own of floats', new Floats([0.5]), Float32Array.of(0.5)],
     ['an object of a class', new Point(3), { x: 3 }],
     ['one that says what it is as JSON', new Money(), '5 c'],

@@ -1,9 +1,8 @@
-import { runInNewContext } from 'node:vm'
 import { describe, expect, it, vi } from 'vitest'
 import { VirtualClock } from '../../../tools/simulator/time/virtualClock.ts'
-import { fixQuery } from '../../../node/streams/queryKey.ts'
+import { fix, fixWithKey, QUERY } from '../../../lib/codec/request.ts'
 import { raft } from '../../support/standIn.ts'
-import { HIDING_PLACES } from '../../support/hidingPlaces.ts'
+import { KEPT_PLACES } from '../../support/hidingPlaces.ts'
 import { collect } from './support.ts'
 import { memory } from 'rxraft/storage/memory'
 
@@ -29,7 +28,7 @@ function serve(read: (query: never) => unknown) {
   return { node, query, write, pass }
 }
 
-describe.each(Object.entries(HIDING_PLACES))('with its user in %s', (_, { hide, find }) => {
+describe.each(KEPT_PLACES)('with its user in %s', (_, { hide, find }) => {
   it('each live query gets the results of its own user', () => {
     const { node, write } = serve(find)
     const seen = ['ann', 'bob'].map((user) => collect(node.liveQuery(hide(user))))
@@ -55,52 +54,35 @@ describe.each(Object.entries(HIDING_PLACES))('with its user in %s', (_, { hide, 
   })
 })
 
-const twice = (value: object) => [value, value]
-function cycle(): unknown {
-  const list: unknown[] = []
-  return (list.push(list), list)
-}
-
 /** Each differs from all others. */
 const data = (): unknown[] => [
   ...[undefined, null, NaN, 0, -0, 1, 1n, '1', '1n', 'null', true, 'true', '', '\ud800', '\ud801'],
   ...[[], [1], [[1]], [undefined], new Array(1), ['a', 'b'], ['a" "b'], [[], []], [[[]]]],
-  ...[
-    {},
-    { 0: 1 },
-    { a: undefined },
-    { a: 1, b: 2 },
-    { b: 2, a: 1 },
-    Object.create(null) as object,
-  ],
+  ...[{}, { 0: 1 }, { a: undefined }, { a: 1, b: 2 }, { b: 2, a: 1 }],
   ...[new Date(0), new Date(1), new Date(NaN), new Date(0).toJSON(), { toJSON: 1 }],
-  ...[Uint8Array.of(1), Uint8Array.of(2), Buffer.of(1), twice({}), [{}, {}], cycle()],
   ...[
-    Object.defineProperty({}, 'a', { value: 1 }),
-    { a: 1 },
-    JSON.parse('{"__proto__":1}') as object,
+    Uint8Array.of(1),
+    Uint8Array.of(2),
+    Buffer.of(1),
+    [{}, {}],
+    new Map([[1, 2]]),
+    new Set([1]),
+    /a/,
+    new Uint8Array(9_000),
   ],
+  ...[{ a: 1 }, JSON.parse('{"__proto__":1}') as object],
   ['part', { type: 'notes', user: { id: 7, roles: ['admin'] } }],
 ]
 
-it('data has a key, which is the same only for equal data', () => {
-  const keys = data().map((query) => fixQuery(query).key)
-  expect(keys).not.toContain(undefined)
-  expect(new Set(keys).size).toBe(keys.length)
-  expect(data().map((query) => fixQuery(query).key)).toEqual(keys)
-  expect(fixQuery(runInNewContext('({})')).key).not.toBe(fixQuery({}).key)
+it('a key is the same only for equal data', () => {
+  const keysOf = () => data().map((query) => fixWithKey(query, QUERY).key)
+  expect(new Set(keysOf()).size).toBe(data().length)
+  expect(keysOf()).toEqual(keysOf())
 })
 
-it('any other query has no key, and its handler gets that very object', () => {
-  const deep = Array.from({ length: 100_000 }).reduce<unknown>((inner) => [inner], 0)
-  const others = [
-    ...[() => 1, Symbol(), [Symbol()], { where: () => 1 }, new Map(), new Set(), /a/, deep],
-    ...[new Proxy({}, {}), new Uint8Array(257), new Int8Array(1), new ArrayBuffer(1)],
-  ]
-  for (const query of others) {
-    const { key, get } = fixQuery(query)
-    expect([key, get() === query]).toEqual([undefined, true])
-  }
+it('the short cut for small queries gives what their bytes give', () => {
+  for (const query of data())
+    expect(fix(query, QUERY)).toStrictEqual(fixWithKey(query, QUERY).value)
 })
 
 it('a thousand equal queries share one run', () => {
@@ -115,7 +97,7 @@ it('a thousand equal queries share one run', () => {
   expect(seen).toEqual(seen.map(() => ['ann 0', 'ann 1']))
 })
 
-it('a getter of a live query is called in each run', () => {
+it('a getter of a live query counts with its value at the call', () => {
   const { node, write } = serve(({ since }) => since)
   let now = 1
   const seen = collect(
@@ -127,5 +109,5 @@ it('a getter of a live query is called in each run', () => {
   )
   now = 2
   write()
-  expect(seen).toEqual(['1 0', '2 1'])
+  expect(seen).toEqual(['1 0', '1 1'])
 })

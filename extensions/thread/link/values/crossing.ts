@@ -1,4 +1,4 @@
-// The law of the link: a value arrives as `replica()` would give it or as its `toJSON`, or its use fails and names the
+// The law of the link: a result arrives as `replica()` would give it or as its `toJSON`, or its use fails and names the
 // field. What cannot cross fails only if it is used, because most objects of a class are read only by their fields.
 import { decode } from '../../../../lib/codec/decode.ts'
 import { encode } from '../../../../lib/codec/encode.ts'
@@ -13,7 +13,7 @@ import { takeApart } from './takeApart.ts'
 export function encodeValue(value: unknown, rules: Rules, form: Form): Uint8Array {
   switch (form) {
     case FORM.message:
-      return encode(value, 'message', rules.name)
+      return encode(value, 'message', 'result')
     case FORM.state:
       return encodeState(value)
     case FORM.parts:

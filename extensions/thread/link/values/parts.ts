@@ -1,29 +1,19 @@
 // What both threads must agree on about a value that the codec alone would change.
 
-/** What depends on the purpose of a value. */
+/** What depends on the purpose of a result. */
 export interface Rules {
-  /** Begins the path of a field. */
-  readonly name: 'query' | 'command' | 'result'
-  /** Whether the application has made it. Its getters may load from a database, so they are not called. */
-  readonly isRequest: boolean
   /** Whether a function in a field fails the call at once. Otherwise a call of that function fails. */
   readonly refusesFunctions: boolean
   /** Whether an error stands in the place of a field that cannot cross. Otherwise the call fails. */
   readonly replacesUnfit: boolean
 }
 
-const STRICT = { refusesFunctions: true, replacesUnfit: false }
-const RESULT = { name: 'result', isRequest: false, refusesFunctions: false } as const
-
 export const RULES = {
-  query: { ...STRICT, name: 'query', isRequest: true },
-  /** Only a schema sees this copy. The log gets the bytes of the codec. */
-  command: { ...STRICT, name: 'command', isRequest: true },
-  ofQuery: { ...RESULT, ...STRICT },
+  ofQuery: { refusesFunctions: true, replacesUnfit: false },
   /** A command has taken effect when its result turns out not to fit. So the result crosses as far as it can. */
-  ofCommand: { ...RESULT, replacesUnfit: false },
+  ofCommand: { refusesFunctions: false, replacesUnfit: false },
   /** A stream of commits goes on. */
-  ofStream: { ...RESULT, replacesUnfit: true },
+  ofStream: { refusesFunctions: false, replacesUnfit: true },
 } as const satisfies Record<string, Rules>
 
 /** Stands for what the codec cannot encode. */
@@ -53,7 +43,6 @@ export interface Patch {
     readonly path: string
     readonly symbols: string[]
     isProxy?: true
-    guardsCopies?: true
   }
 }
 

@@ -10,8 +10,6 @@ export interface Place {
   readonly isHidden: boolean
   /** The getters on the way to it. Each may return a new object with the same getters. */
   readonly getters: number
-  /** Whether a check may have written it. */
-  readonly isChecked: boolean
 }
 
 export const inside = (parent: Place, key: Key, isHidden = false): Place => ({
@@ -20,7 +18,6 @@ export const inside = (parent: Place, key: Key, isHidden = false): Place => ({
   depth: parent.depth + 1,
   isHidden: isHidden || parent.isHidden,
   getters: parent.getters,
-  isChecked: parent.isChecked,
 })
 
 /** It leaves indexes out, because the objects of a list share their class, and so its errors. */

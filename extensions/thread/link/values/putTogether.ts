@@ -95,7 +95,7 @@ function replaceMembers(target: object, replace: (member: unknown) => unknown): 
 
 /** A look for a field that the object lacks reaches its prototype, which fails if the original may have had it. */
 function guard(target: object, unnamed: NonNullable<Patch['unnamed']>): void {
-  const { path, symbols, isProxy, guardsCopies } = unnamed
+  const { path, symbols, isProxy } = unnamed
   const ofSymbol = (name: string) =>
     cannotLeave(`${path}[${name}]`, 'a symbol that is not of Symbol.for')
   const check = (base: object, key: string | symbol): void => {
@@ -108,7 +108,4 @@ function guard(target: object, unnamed: NonNullable<Patch['unnamed']>): void {
     has: (base, key) => (check(base, key), key in base),
   })
   Object.setPrototypeOf(target, guarded)
-  // A spread would lose the field without a trace.
-  if (guardsCopies)
-    Object.defineProperty(target, Symbol(), { get: ofSymbol(symbols[0]!), enumerable: true })
 }

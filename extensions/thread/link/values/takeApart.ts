@@ -6,7 +6,6 @@ import { isTable } from '../../../../lib/protocol/support/tableMark.ts'
 import { isInstance, isPlainObject, prototypeOf } from '../../../../lib/protocol/support/values.ts'
 import { isIterator, isObject } from '../../../../lib/results/search.ts'
 import { classesOf } from '../errors.ts'
-import { isChecked } from './checked.ts'
 import { define, emptyCopyOf, isContainer, isOfBothThreads, itemsOf } from './copies.ts'
 import { inheritedMembers, isCarried, ownMembers, type Key, type Members } from './members.ts'
 import type { Parts, Patch, Rules, Special } from './parts.ts'
@@ -18,7 +17,7 @@ const MAX_GETTERS = 2
 const MAX_DEPTH = 100_000
 
 /** The hidden objects that cross: so many for each value, and so many more for each of its other objects. */
-const HIDDEN = { ofRequest: 1_000, ofResult: 10_000, each: 16 }
+const HIDDEN = { ofResult: 10_000, each: 16 }
 
 /** These methods only describe their object, so their results cross, by these arguments. */
 const CONVERSIONS = new Map<Key, readonly string[]>([
@@ -43,15 +42,13 @@ class Taker {
   readonly #classes = new Map<object | null, { members: Members; copy: object } | undefined>()
   /** Hidden parts come last, so that they take no room from others. Lists also need no stack. */
   readonly #work = { shown: [] as (() => void)[], hidden: [] as (() => void)[] }
-  #room: number
+  #room = HIDDEN.ofResult
 
-  constructor(private readonly rules: Rules) {
-    this.#room = rules.isRequest ? HIDDEN.ofRequest : HIDDEN.ofResult
-  }
+  constructor(private readonly rules: Rules) {}
 
   take(value: unknown): Parts {
     const root = { value: undefined }
-    const place = { key: this.rules.name, depth: 0, isHidden: false, getters: 0, isChecked: false }
+    const place = { key: 'result', depth: 0, isHidden: false, getters: 0 }
     this.#set(root, 'value', true, place, () => value)
     for (const work of this.#work.shown) work()
     for (const work of this.#work.hidden) work()
@@ -94,11 +91,10 @@ class Taker {
     if (this.#copies.has(value)) return this.#copies.get(value)
     this.#room += place.isHidden ? -1 : HIDDEN.each
     if (this.#room < 0 || place.depth > MAX_DEPTH) refuse(place, 'so large an object')
-    if (isIterator(value) && !place.isHidden && !this.rules.isRequest)
-      return this.#copy(itemsOf(value, place), place)
+    if (isIterator(value) && !place.isHidden) return this.#copy(itemsOf(value, place), place)
     // The rows of a table are plain data.
     if (isTable(value)) return value
-    return this.#object(value, isChecked(value) ? { ...place, isChecked: true } : place)
+    return this.#object(value, place)
   }
 
   #symbol(symbol: symbol): Special | undefined {
@@ -119,15 +115,13 @@ class Taker {
     // The log and a client get such an object as its JSON, so a handler and a caller do too.
     const followsJson = json !== value && !isOfBothThreads(value)
     const hasFields = followsJson && isObject(json) && isPlainObject(json)
-    if (followsJson && !hasFields && !place.isChecked) {
+    if (followsJson && !hasFields) {
       this.#copies.set(value, this.#copy(json, inside(place, '0')))
       return this.#copies.get(value)
     }
-    const shown = hasFields
-      ? Object.keys(json).filter((key) => !(place.isChecked && memberOf(key)))
-      : []
+    const shown = hasFields ? Object.keys(json) : []
     // A spread of a result must not reveal what its JSON hides, such as a password.
-    const hides = hasFields && !this.rules.isRequest
+    const hides = hasFields
     const copy = emptyCopyOf(value, json !== value, place)
     this.#copies.set(value, copy)
     if (type !== undefined && !hides) this.#patch(copy).prototype = type.copy
@@ -191,7 +185,7 @@ class Taker {
   #mayGet(value: object, { key, getters }: Place, json: unknown): boolean {
     if (key === Symbol.toStringTag || (HARMLESS.has(key) && isInstance(value, Error))) return true
     if (json !== value && isObject(json) && Object.hasOwn(json, key)) return true
-    return !this.rules.isRequest && getters < MAX_GETTERS
+    return getters < MAX_GETTERS
   }
 
   #member(
@@ -212,9 +206,7 @@ class Taker {
   #set(copy: object, key: Key, isEnumerable: boolean, place: Place, read: () => unknown): void {
     const sentKey = typeof key === 'string' ? key : this.#symbol(key)
     if (sentKey === undefined) {
-      const unnamed = this.#unnamed(copy, place.parent!)
-      unnamed.symbols.push(String(key))
-      if (isEnumerable && this.rules.name === 'query') unnamed.guardsCopies = true
+      this.#unnamed(copy, place.parent!).symbols.push(String(key))
       return
     }
     const isField = isCarried(copy, key, isEnumerable)

@@ -36,6 +36,7 @@ export const LEVELS = {
   coordinationRuleSet6: 7,
   // Release 0.10.
   knownOptionsInCommands: 8,
+  wholeRequests: 8,
 } as const
 
 // A bundler can drop a pure call, but not a spread, and a page needs no levels.

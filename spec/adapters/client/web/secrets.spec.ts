@@ -3,7 +3,7 @@ import { firstValueFrom, interval, lastValueFrom, retry, Subject, type Observabl
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { REQUESTS, type GuardedType } from '../../../../adapters/client/serve/requestTable.ts'
 import { seeded } from '../../../../extensions/testing/seeded.ts'
-import { HIDING_PLACES } from '../../../support/hidingPlaces.ts'
+import { PLACES_IN_REQUESTS } from '../../../support/hidingPlaces.ts'
 import { itSampled } from '../../../support/releaseTier.ts'
 import { Logins, otherThan, secretOf, vault, type Sent, type User } from './vault.ts'
 import { IDS, PATHS, VirtualSite } from './virtualSite.ts'
@@ -65,7 +65,7 @@ const KINDS: Record<GuardedType, Kind> = {
   },
   watch: {
     waits: ['sent', 'answered', 'recheck'],
-    ask: (page, sent, place) => [page.watch({ ...sent, place })],
+    ask: (page, sent, place) => [page.watch({ ...sent, place }), page.watch(sent)],
   },
 }
 
@@ -222,12 +222,8 @@ itSampled(CASES, 5)(
       visitors.from = (await firstValueFrom(leader()!.status$)).lastIndex + 1
       await site.settle(pages[name].apply({ type: 'open' }))
     }
-    // Each thread has its own WeakMap, so no copy has the identity of an object.
-    const places = Object.keys(HIDING_PLACES).filter(
-      (it) => host === 'node' || !it.includes('identity'),
-    )
     const waves = Array.from({ length: WAVES }, (_, wave) => {
-      const place = places[(5 * seed + wave) % places.length]!
+      const place = PLACES_IN_REQUESTS[(5 * seed + wave) % PLACES_IN_REQUESTS.length]!
       return TYPES.flatMap((kind) => {
         const { page } = KINDS[kind]
         // A connection costs more than a request, so the users take turns with new pages.
