@@ -164,13 +164,15 @@ export const job = both(both(job02, laterJob), fields({ trace: optional(name), .
 /** Earlier releases accept any `trace` in a command, so the machine must not refuse one either. */
 export const isTrace = (value: unknown): value is string => isText(value, 1, MAX_NAME_LENGTH)
 
+export const isDate = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0
+
 const state = oneOf('waiting', 'delayed', 'running', 'done', 'failed')
 const at = optional(count)
 const laterSession = fields({
   origin: optional(fields({ process: name, server: optional(name), crashTimeout: sessionTimeout })),
 })
 
-export const retention = fields({
+const retention = fields({
   keepBytes: optional(count),
   keepFor: optional(duration(0)),
   keepFailed: optional(count),
@@ -321,9 +323,34 @@ export const command07 = byType(COMMANDS_07)
 
 const bounds = fields({ startAt: optional(time), endAt: optional(time) })
 
-const command = byType<CommandType>({
+const COMMANDS_08 = {
   ...COMMANDS_07,
   setBoundedSchedule: fields({ ...scheduleFields, timing: both(timing, bounds) }),
+}
+
+/** What versions 0.8 and 0.9 accept. They ignore later fields. */
+export const command08 = byType(COMMANDS_08)
+
+const orInfinity =
+  (check: Check): Check =>
+  (value, name) => {
+    if (value !== undefined && value !== Infinity) check(value, name)
+  }
+
+export const queueOptions = fields({
+  keep: optional(count),
+  keepBytes: orInfinity(count),
+  keepFor: orInfinity(duration(0)),
+  keepFailed: orInfinity(count),
+  keepFailedFor: orInfinity(duration(0)),
+  onceFor: optional(duration(0)),
+  limit: orInfinity(rate),
+})
+
+const command = byType<CommandType>({
+  ...COMMANDS_08,
+  work: both(COMMANDS_08.work, fields({ named: optional(queueOptions) })),
+  tick: both(COMMANDS_08.tick, fields({ date: at })),
 })
 
 const page = fields({ name, state, limit: whole(1, 10_000), offset: optional(count) })

@@ -32,8 +32,8 @@ export interface CoordinateOptions {
    */
   readonly crashTimeout?: number
   /**
-   * Milliseconds without an answer of the cluster after which this process aborts what it holds. Default: jobs go on,
-   * and locks and leaderships have 20,000. If you give `sessionTimeout`, they have a quarter of it, at least 3,000.
+   * Milliseconds without an answer of the cluster after which this process aborts what it holds. Default: two thirds
+   * of `sessionTimeout`, which is 20,000, and at least 3,000.
    */
   readonly offlineTimeout?: number
   /** Milliseconds for which aborted work keeps its slot, key or lock while its promise is pending. Default: 30,000. */

@@ -1,8 +1,9 @@
 import { ConfigError, type PartContext } from 'rxraft'
+import { entryLevel } from 'rxraft/internal'
 import { callerOf, checkNamesInCommand } from './inCommand.ts'
 import { newJob } from './newJob.ts'
 import { hasOnceOptions, type Command, type JobOptions } from './protocol.ts'
-import { SINCE } from './rules.ts'
+import { levelOf, SINCE } from './rules.ts'
 
 /**
  * Adds a job from within `apply`, and returns its id. The job and the command are one transaction: if the command
@@ -43,6 +44,9 @@ export function enqueue<T>(
     jobs,
     ...(now !== undefined && { at: now }),
   }
+  // The first job of a cluster comes before any server has switched the rules.
+  if (jobs[0]!.date !== undefined && entryLevel() >= levelOf(SINCE.dates))
+    call({ type: 'upgrade', rules: SINCE.dates })
   // Earlier rules would drop these options, and no server with only those rules can apply this command.
   if (jobs.some(hasOnceOptions)) call({ type: 'upgrade', rules: SINCE.onceUntil })
   else if (now === undefined && (options?.jitter ?? options?.maxLosses) !== undefined) {

@@ -48,3 +48,14 @@ export class JobNotFound extends RaftError {
     )
   }
 }
+
+/** A job is done, but its result is too large or no plain data. The job does not run again. */
+export class ResultNotStored extends RaftError {
+  readonly code = 'result-not-stored'
+
+  constructor(queue: string, id: number, reason: string) {
+    super(
+      `job ${id} of the queue ${JSON.stringify(queue)} is done, but its result could not be stored (${reason}): let the handler return plain data, or store the result elsewhere and return its id`,
+    )
+  }
+}

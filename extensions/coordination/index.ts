@@ -16,7 +16,14 @@ export type { JobTracer } from './client/tracer.ts'
 export type { AttemptResult, WorkOptions } from './client/workTypes.ts'
 export { coordinate, type CoordinateOptions, type Coordinator } from './coordinate.ts'
 export { enqueue } from './enqueue.ts'
-export { ClaimLost, JobFailed, JobNotFound, LockBusy, RetryLater } from './errors.ts'
+export {
+  ClaimLost,
+  JobFailed,
+  JobNotFound,
+  LockBusy,
+  ResultNotStored,
+  RetryLater,
+} from './errors.ts'
 export { deleteSchedule, removeJob, setSchedule } from './inCommand.ts'
 export { coordination, type CoordinationState } from './machine/memory.ts'
 export { sqliteCoordination } from './machine/sqlite.ts'

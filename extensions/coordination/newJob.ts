@@ -4,7 +4,7 @@ import { JOB_OPTIONS } from './client/options.ts'
 import { encodeValue } from './client/values.ts'
 import { hasOnceOptions, type JobOptions, type NewJob } from './protocol.ts'
 
-/** Turns `runAt` into a delay. */
+/** Turns `runAt` into a delay, for the rules before `dates`. */
 interface WallClock {
   wallClock(): number
 }
@@ -23,7 +23,10 @@ export function newJob(clock: WallClock, value: unknown, options?: JobOptions): 
   if (options === undefined) return job
   check.object(options, 'options')
   for (const option of JOB_OPTIONS) if (options[option] !== undefined) job[option] = options[option]
-  if (options.runAt !== undefined) job['delay'] = delayUntil(clock, options)
+  if (options.runAt !== undefined) {
+    job['delay'] = delayUntil(clock, options)
+    if (job['delay'] !== 0) job['date'] = options.runAt.getTime()
+  }
   check.job(job, 'options')
   if (hasOnceOptions(job) && options.once === undefined)
     throw new ConfigError('once', undefined, 'a text, which onceUntil and replace need')

@@ -32,7 +32,7 @@ export interface JobOptions {
   readonly jitter?: number | undefined
   /** The job fails for good when this many processes have died or fallen silent during it. Default: 3. */
   readonly maxLosses?: number | undefined
-  /** The job starts no earlier than this, by the clock of this process. Instead of `delay`. Default: none. */
+  /** The job starts when the clocks of the servers show this time. Instead of `delay`. Default: none. */
   readonly runAt?: Date | undefined
   /** The trace that the handler continues, from `currentTrace()`. Default: the active one with a `tracer`, or else none. */
   readonly trace?: string | undefined
@@ -41,6 +41,8 @@ export interface JobOptions {
 /** Values of users are bytes, which the machine never decodes. */
 export interface NewJob extends Omit<JobOptions, 'runAt'> {
   readonly value: Uint8Array
+  /** `runAt` in ms since 1970. With the rule `dates`, it takes the place of `delay`. */
+  readonly date?: number
 }
 
 /** A machine without the rules `onceUntil` and `replace`, which came together, ignores these options. */
@@ -152,6 +154,13 @@ export interface Retention {
   readonly keepFor?: number | undefined
   readonly keepFailed?: number | undefined
   readonly keepFailedFor?: number | undefined
+}
+
+/** The options of a worker that belong to its queue. `Infinity` removes a bound. */
+export interface QueueOptions extends Retention {
+  readonly keep?: number | undefined
+  readonly onceFor?: number | undefined
+  readonly limit?: Rate | typeof Infinity | undefined
 }
 
 /** A process that holds locks or jobs. Its first claim opens the session. */
@@ -374,6 +383,10 @@ export interface Clock {
   readonly wakeAt: number
   /** The wall clock of the server that proposed the latest tick. */
   readonly wall?: number
+  /** A job waits for its `runAt`, so ticks must bring the `date`. */
+  readonly awaitsDate?: boolean
+  /** The wall clock of the latest tick, unless a majority of the servers has outvoted it. */
+  readonly date?: number | undefined
 }
 
 interface Named {
@@ -403,7 +416,7 @@ interface ScheduleAddress extends Named {
 /** The fields and the result of each command. */
 interface Commands {
   /** Timers up to the number `restored` come from a backup. */
-  tick: [Omit<Clock, 'wakeAt'> & { term: number; restored?: number }, undefined]
+  tick: [Omit<Clock, 'wakeAt' | 'awaitsDate'> & { term: number; restored?: number }, undefined]
   renew: [{ session: SessionInfo }, { held: number[]; waiting: number[]; removed?: number[] }]
   /** The result has the fences that the session still had. No rule reads `wantsRules`: see `server/upgrade.ts`. */
   release: [
@@ -423,6 +436,8 @@ interface Commands {
         onceFor: number
         limit?: Rate | undefined
         retention?: Retention
+        /** What the program has asked for. The four fields above include defaults. Workers up to 0.9 leave it out. */
+        named?: QueueOptions
         /** `share`: leaves jobs to workers that have waited longer. `all`: does not. Otherwise: only such suspects. */
         wants?: 'share' | 'all' | Suspicion
         /** Without this, the worker gets no other jobs while suspects wait. */
@@ -508,9 +523,9 @@ interface Commands {
   setBoundedSchedule: Commands['setSchedule']
   deleteSchedule: [ScheduleAddress & { removeJobs: boolean }, boolean]
   runSchedule: [ScheduleAddress & { at: number }, number | undefined]
-  /** The result names a schedule whose time a wrong clock has used up. */
+  /** The result names a schedule whose time a wrong clock has used up. No rule reads `follower`: see `scheduleDriver.ts`. */
   advanceSchedules: [
-    { at: number; advances: readonly Advance[] },
+    { at: number; advances: readonly Advance[]; follower?: string },
     Pick<DueSchedule, 'queue' | 'name' | 'firedUpTo'> | undefined,
   ]
 }

@@ -11,6 +11,7 @@ const SETS = {
   4: { level: 'coordinationRuleSet4', lastWithout: '0.5 or earlier' },
   5: { level: 'coordinationRuleSet5', lastWithout: '0.6 or earlier' },
   6: { level: 'coordinationRuleSet6', lastWithout: '0.7 or earlier' },
+  7: { level: 'coordinationRuleSet7', lastWithout: '0.9 or earlier' },
 } as const
 
 export type RuleSet = keyof typeof SETS
@@ -22,7 +23,7 @@ export const SETS_AT_FIRST_USE = [3, 2, 1] as const
 export const SETS_ON_REQUEST = [4, 5, 6] as const
 
 /** Servers also switch to these sets once the cluster has their level for another reason. */
-export const SETS_WITH_LEVEL = [5, 6] as const
+export const SETS_WITH_LEVEL = [5, 6, 7] as const
 
 export const allSets = (): number[] => Object.keys(SETS).map(Number)
 
@@ -110,6 +111,17 @@ export const SINCE = {
   callFewWorkers: 6,
   /** The request of a worker can share the commit that adds its job. */
   requestsAhead: 6,
+
+  // Release 0.10.
+  commandsOf010: 7,
+  /** `runAt` is a date, and not a delay. */
+  dates: 7,
+  /** A queue keeps each option until a worker names another value. */
+  queueOptions: 7,
+  /** While the holder of a lock is silent, its waiters must answer too. */
+  rollCalls: 7,
+  /** A job that is dropped as missed frees its `once`, which would swallow all later firings. */
+  droppedOnce: 7,
 } as const satisfies Record<string, RuleSet>
 
 export type Rule = keyof typeof SINCE

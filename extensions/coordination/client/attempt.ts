@@ -2,12 +2,11 @@ import type { Subscription } from 'rxjs'
 import { Timeout } from 'rxraft'
 import { JobFailed, RetryLater } from '../errors.ts'
 import type { Report, TakenJob } from '../protocol.ts'
-import { isCollection, type Work } from './calls.ts'
+import { isObservable, type Work } from './calls.ts'
 import type { InContext } from './context.ts'
 import { describeError, failureOf, unlessThrows } from './failure.ts'
 import type { Link } from './link.ts'
 import type { Held } from './lock.ts'
-import { warnOnce } from './options.ts'
 import { Run } from './run.ts'
 import type { ClaimObserver, ClaimSession } from './session.ts'
 import type { JobTracer } from './tracer.ts'
@@ -50,7 +49,6 @@ export class UnfitResult extends Error {}
 
 /** One run of a job in this process. */
 export class Attempt<T, R> implements ClaimObserver {
-  readonly isJob = true
   readonly id: number
   readonly fence: number
   value: T | undefined
@@ -132,27 +130,23 @@ export class Attempt<T, R> implements ClaimObserver {
     })
   }
 
-  #startRun(): void {
+  #startRun(call = (): Work<R> => this.#callHandler()): void {
     let last: R | undefined
     this.#run = new Run()
-    this.#run.start(() => this.#callHandler(), {
+    this.#run.start(call, {
       next: (value) => (last = value),
       error: (error: unknown) => this.#fail(error),
       complete: () => this.#succeed(last),
-      resolve: (value) => this.#succeed(value),
+      // An Observable can be no result, so that of an async handler is work that has not begun.
+      resolve: (value) =>
+        isObservable(value) ? this.#startRun(() => value) : this.#succeed(value),
     })
   }
 
   #callHandler(): Work<R> {
-    const { handle, name } = this.owner
+    const { handle } = this.owner
     this.value = decodeValue<T>(this.taken[3])
-    const work: unknown = handle(new RunningJob(this))
-    if (isCollection(work)) {
-      warnOnce(
-        `a handler of the queue ${JSON.stringify(name)} returned a collection, and only its last item is the result: make the handler async to keep all, or return from(items) of RxJS if you mean a stream`,
-      )
-    }
-    return work as Work<R>
+    return handle(new RunningJob(this))
   }
 
   #succeed(result: R | undefined): void {

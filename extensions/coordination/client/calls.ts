@@ -1,16 +1,17 @@
 import {
   defer,
   firstValueFrom,
+  from,
   fromEvent,
   identity,
   map,
-  observable,
+  Observable,
   of,
   takeUntil,
   throwIfEmpty,
+  type InteropObservable,
   type MonoTypeOperatorFunction,
-  type Observable,
-  type ObservableInput,
+  type Subscribable,
 } from 'rxjs'
 import { Stopped } from 'rxraft'
 
@@ -20,22 +21,30 @@ export interface AbortOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** What a user's function returns: a promise, an Observable or another `ObservableInput`, or a plain result. */
-export type Work<T> = ObservableInput<T> | T
+/** What a user's function returns: a stream of results, a promise of one, or the result itself. */
+export type Work<T> =
+  Observable<T> | InteropObservable<T> | AsyncIterable<T> | Generator<T> | PromiseLike<T> | T
 
-/** A string or a Buffer counts as one result, not as its characters or bytes. */
-export const isObservableInput = <T>(work: Work<T>): work is ObservableInput<T> =>
-  typeof work === 'object' &&
-  work !== null &&
-  !ArrayBuffer.isView(work) &&
-  ('then' in work || observable in work || Symbol.asyncIterator in work || Symbol.iterator in work)
+/** Two copies of RxJS use different keys if a polyfill of the symbol was loaded between them. */
+const interopOf = (work: object): unknown =>
+  (work as Record<string, unknown>)['@@observable'] ??
+  (Symbol.observable && (work as InteropObservable<unknown>)[Symbol.observable])
 
-/** RxJS takes an array, a `Map` or their iterators for a stream, which their author seldom means. A generator is one. */
-export const isCollection = (work: unknown): boolean =>
-  isObservableInput(work) &&
-  Symbol.iterator in work &&
-  !('then' in work || observable in work) &&
-  Object.prototype.toString.call(work) !== '[object Generator]'
+/** Whichever copy of RxJS, or other library, has made it. */
+export const isObservable = (work: unknown): boolean =>
+  Object(work) === work && typeof interopOf(work as object) === 'function'
+
+/** RxJS would also take an array, a `Set` or a `Map` for a stream, and only its last item would be the result. */
+export function streamOf<T>(work: Work<T>): Observable<T> | undefined {
+  if (isObservable(work)) {
+    const source = (interopOf(work as object) as () => Subscribable<T>).call(work)
+    return new Observable((subscriber) => source.subscribe(subscriber))
+  }
+  if (typeof work !== 'object' || work === null || 'then' in work) return undefined
+  const isStream =
+    Symbol.asyncIterator in work || Object.prototype.toString.call(work) === '[object Generator]'
+  return isStream ? from(work as AsyncIterable<T>) : undefined
+}
 
 const whenAborted = (signal: AbortSignal): Observable<unknown> =>
   defer(() => (signal.aborted ? of(true) : fromEvent(signal, 'abort')))

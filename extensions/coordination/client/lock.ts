@@ -1,7 +1,6 @@
 import {
   distinctUntilChanged,
   filter,
-  isObservable,
   lastValueFrom,
   map,
   NEVER,
@@ -13,7 +12,7 @@ import { Stopped } from 'rxraft'
 import * as check from '../checks.ts'
 import { ClaimLost, LockBusy } from '../errors.ts'
 import type { LockInfo, LockKind } from '../protocol.ts'
-import { failOnAbort, untilAborted, type AbortOptions, type Work } from './calls.ts'
+import { failOnAbort, isObservable, untilAborted, type AbortOptions, type Work } from './calls.ts'
 import { captureContext, inSubscriberContext } from './context.ts'
 import type { Link } from './link.ts'
 import { isAsyncGenerator, Run, type RunObserver } from './run.ts'
@@ -135,7 +134,6 @@ const holders = ({ link, kind, name }: LockContext): Observable<Holder | undefin
 
 /** One subscription to a lock. */
 class LockClaim<T> implements ClaimObserver {
-  readonly isJob = false
   readonly #inContext = captureContext()
   #fence: number | undefined
   /** Set from the start of the work on. */
@@ -260,12 +258,13 @@ class LockClaim<T> implements ClaimObserver {
     if (this.subscriber.closed) return
     const { link, session, kind, name } = this.context
     const sentAt = link.scheduler.now()
-    link.deliver({ type: 'acquire', kind, name, session: session.info() }).subscribe({
+    const info = session.info()
+    link.deliver({ type: 'acquire', kind, name, session: info }).subscribe({
       next: ({ fence, isHeld }) => {
         if (this.subscriber.closed) return session.release([fence])
         this.#fence = fence
         if (isHeld && this.wait === 0) this.#limitOneTry()
-        session.track(fence, isHeld, sentAt, this)
+        session.track(fence, isHeld, { sentAt, timeout: info.timeout }, this)
         if (!isHeld) this.#awaitGrant(fence)
       },
       error: this.#fail,
@@ -275,9 +274,10 @@ class LockClaim<T> implements ClaimObserver {
   #awaitGrant(fence: number): void {
     if (this.wait === 0) return this.#onBusy(0)
     const { link, session, kind, name } = this.context
+    // No holder, or a later one, shows that this caller has lost its place.
     const granted$ = link
       .changes({ type: kind, name })
-      .pipe(filter((holder) => holder === null || holder === fence))
+      .pipe(filter((holder) => !holder || holder >= fence))
     this.#phase.add(
       granted$.subscribe({
         next: () => session.renew(),

@@ -18,7 +18,7 @@ import {
 } from 'rxjs'
 import { askInSteps } from 'rxraft/internal'
 import * as check from '../checks.ts'
-import { JobFailed, JobNotFound } from '../errors.ts'
+import { JobFailed, JobNotFound, ResultNotStored } from '../errors.ts'
 import { newJob } from '../newJob.ts'
 import {
   LISTEN_PERIOD,
@@ -92,7 +92,7 @@ export interface Queue<T, R = unknown> extends StoredSchedules<T> {
     handle: ((job: Job<T>) => Work<R>) | URL,
     options?: WorkOptions,
   ): Observable<AttemptResult<T, R>>
-  /** Waits until the job is done. Rejects with `JobFailed` or `JobNotFound`. */
+  /** Waits until the job is done. Rejects with `JobFailed`, `JobNotFound` or `ResultNotStored`. */
   result(id: number | string, options?: AbortOptions): Promise<R>
   /** Emits the job, then each change of its state or progress, until it is done or failed. Errors with `JobNotFound`. */
   watch(id: number | string): Observable<JobInfo<T, R>>
@@ -193,7 +193,10 @@ export function createQueue<T, R>(context: QueueContext, producer: Producer): Qu
         watchJob<T, R>(context, parseId(id)).pipe(link.untilStopped(), filter(isFinished)),
         options,
       )
-      if (job.state === 'done') return job.result as R
+      if (job.state === 'done') {
+        if (job.error !== undefined) throw new ResultNotStored(name, job.id, job.error)
+        return job.result as R
+      }
       const message = `job ${id} of the queue ${JSON.stringify(name)} failed: ${job.error}`
       throw new JobFailed(message, job.failure && { cause: job.failure })
     },

@@ -1,5 +1,5 @@
-import { from, noop, observable, type Observer, type Subscription } from 'rxjs'
-import { isObservableInput, type Work } from './calls.ts'
+import { noop, type Observer, type Subscription } from 'rxjs'
+import { streamOf, type Work } from './calls.ts'
 
 export interface RunObserver<T> extends Observer<T> {
   /** The result of work that is no stream, in place of `next` and `complete`. */
@@ -45,13 +45,14 @@ export class Run<T> {
   }
 
   #follow(work: Work<T>): void {
-    if (!isObservableInput(work)) return this.#end()?.resolve(work)
     const error = (error: unknown): void => this.#end()?.error(error)
-    if ('then' in work && !(observable in work)) {
-      this.#promise = Promise.resolve(work)
+    const stream$ = streamOf(work)
+    if (stream$ === undefined) {
+      if (!isThenable(work)) return this.#end()?.resolve(work as T)
+      this.#promise = Promise.resolve(work as PromiseLike<T>)
       return void this.#promise.then((value) => this.#end()?.resolve(value), error)
     }
-    this.#subscription = from(work).subscribe({
+    this.#subscription = stream$.subscribe({
       next: (value) => this.#observer?.next(value),
       error,
       complete: () => this.#end()?.complete(),
@@ -64,6 +65,9 @@ export class Run<T> {
     return observer
   }
 }
+
+const isThenable = (work: unknown): boolean =>
+  typeof (work as PromiseLike<unknown> | undefined)?.then === 'function'
 
 export const isAsyncGenerator = (work: unknown): work is AsyncGenerator =>
   Object.prototype.toString.call(work) === '[object AsyncGenerator]'

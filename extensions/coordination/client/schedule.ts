@@ -107,8 +107,7 @@ export function createSchedule(
       unlessBusy: overlap === 'skip',
     }).pipe(ignoreElements())
     const runJob = (job: Job<Date>) => handle({ ...job, due: job.value })
-    const runs$ = work({ ...context, name: queue }, runJob, {
-      keep: FIRINGS_KEEP,
+    const runs$ = work({ ...context, name: queue, defaultKeep: FIRINGS_KEEP }, runJob, {
       concurrency,
       ...workOptions,
     }).pipe(

@@ -8,7 +8,6 @@ import { Timeouts, type TimeoutSettings } from './timeouts.ts'
 
 /** Observes a lock or a job. The session calls each method at most once. */
 export interface ClaimObserver {
-  readonly isJob: boolean
   start(): void
   /** The observer releases the claim once its work has ended. */
   lose(error: ClaimLost): void
@@ -19,6 +18,12 @@ interface Claim {
   state: 'waiting' | 'held' | 'started' | 'lost'
   /** When this process sent the latest command that found the claim in place. */
   confirmedAt: number
+}
+
+/** When a command was sent, and the timeout of the session in it. */
+export interface Sent {
+  readonly sentAt: number
+  readonly timeout: number
 }
 
 export interface SessionSettings extends TimeoutSettings {
@@ -41,6 +46,8 @@ export class ClaimSession {
   #isRenewing = false
   #needsRenewal = false
   #roundTrip = 0
+  /** The timeout that the cluster is known to have. A longer one counts only once a result shows that it has arrived. */
+  #knownTimeout: number
   #requests: Subscription | undefined
   /** The count of `Presence.requests` at the latest renewal. */
   #answered = 0
@@ -51,6 +58,7 @@ export class ClaimSession {
   ) {
     this.graces = new Graces(link, settings.grace)
     this.#timeouts = new Timeouts(settings)
+    this.#knownTimeout = this.#timeouts.session
   }
 
   info(): SessionInfo {
@@ -64,8 +72,9 @@ export class ClaimSession {
     }
   }
 
-  /** Adds a claim that a command made. `sentAt` is the time at which the command was sent. */
-  track(fence: number, isHeld: boolean, sentAt: number, observer: ClaimObserver): void {
+  /** Adds a claim that a command made. */
+  track(fence: number, isHeld: boolean, { sentAt, timeout }: Sent, observer: ClaimObserver): void {
+    this.#knownTimeout = timeout
     const claim: Claim = { observer, state: 'waiting', confirmedAt: sentAt }
     this.#claims.set(fence, claim)
     if (this.#requests === undefined) this.#listen()
@@ -132,8 +141,10 @@ export class ClaimSession {
     this.#answered = this.link.presence.requests
     const fences = [...this.#claims.keys()]
     const sentAt = this.link.scheduler.now()
-    this.link.deliver({ type: 'renew', session: this.info() }).subscribe({
+    const session = this.info()
+    this.link.deliver({ type: 'renew', session }).subscribe({
       next: (result) => {
+        this.#knownTimeout = session.timeout
         const roundTrip = this.link.scheduler.now() - sentAt
         this.#onRenewed(result, fences, sentAt)
         this.#roundTrip = roundTrip
@@ -205,10 +216,7 @@ export class ClaimSession {
     const oldest = this.link.scheduler.now() + this.#timeouts.renewal - offlineTimeout
     const held = [...this.#claims].filter(([, { state }]) => state !== 'waiting')
     const offline = held.filter(
-      ([, { state, confirmedAt, observer }]) =>
-        state === 'started' &&
-        confirmedAt < oldest &&
-        (!observer.isJob || this.#timeouts.abortsJobs),
+      ([, { state, confirmedAt }]) => state === 'started' && confirmedAt < oldest,
     )
     this.#dueAt = Infinity
     this.#renewWithin(this.#timeouts.renewal * (held.length > 0 ? 1 : WAITING_FACTOR))
@@ -220,7 +228,10 @@ export class ClaimSession {
   }
 
   #offlineTimeout(): number {
-    return this.#currentTimeouts().offline(this.link.allows('sessionsOutlastElections'))
+    return this.#currentTimeouts().offline(
+      this.#knownTimeout,
+      this.link.allows('sessionsOutlastElections'),
+    )
   }
 
   #currentTimeouts(): Timeouts {

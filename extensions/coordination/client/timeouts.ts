@@ -8,8 +8,8 @@ export interface TimeoutSettings {
 
 const SESSION_TIMEOUT = 30_000
 const CRASH_TIMEOUT = 250
-/** Well before a session of the default length can end. */
-const OFFLINE_TIMEOUT = 20_000
+/** A session can end a check and a half early, which leaves at least 0.7 of its timeout. */
+const SAFE_SHARE = 2 / 3
 /** Longer than several elections. */
 const MIN_OFFLINE_TIMEOUT = 3000
 const MAX_RENEWAL_INTERVAL = 2500
@@ -25,29 +25,31 @@ export class Timeouts {
   #extension = { ms: 0, until: 0 }
 
   constructor(private readonly settings: TimeoutSettings) {
-    const { sessionTimeout, crashTimeout } = settings
+    const { sessionTimeout, crashTimeout, offlineTimeout } = settings
     this.#session = sessionTimeout ?? SESSION_TIMEOUT
     this.crash = crashTimeout ?? sessionTimeout ?? CRASH_TIMEOUT
-    const renewal = Math.ceil(Math.min(this.#session, this.offline(true)) / CHECKS_PER_TIMEOUT)
-    this.renewal = sessionTimeout === undefined ? Math.min(renewal, MAX_RENEWAL_INTERVAL) : renewal
+    const span = offlineTimeout ?? Math.max(MIN_OFFLINE_TIMEOUT, this.#session / 4)
+    const renewal = Math.ceil(Math.min(this.#session, span) / CHECKS_PER_TIMEOUT)
+    const usual = Math.min(
+      Math.ceil((offlineTimeout ?? Infinity) / CHECKS_PER_TIMEOUT),
+      MAX_RENEWAL_INTERVAL,
+    )
+    this.renewal = sessionTimeout === undefined ? usual : renewal
   }
 
   get session(): number {
     return Math.max(this.#session, this.#extension.ms)
   }
 
-  /** Nobody else can take a job while the cluster is away, so by default it goes on. */
-  get abortsJobs(): boolean {
-    return this.settings.offlineTimeout !== undefined
-  }
-
-  /** Under the rules of version 0.2, an election can end a session after less than half of its timeout. */
-  offline(outlastsElections: boolean): number {
-    const { sessionTimeout, offlineTimeout } = this.settings
-    if (offlineTimeout !== undefined) return offlineTimeout
-    if (sessionTimeout === undefined)
-      return outlastsElections ? OFFLINE_TIMEOUT : SESSION_TIMEOUT / 4
-    return Math.max(MIN_OFFLINE_TIMEOUT, sessionTimeout / 4, this.#extension.ms)
+  /**
+   * How long work may go on after a command that named this `timeout` was sent. Under the rules of version 0.2, an
+   * election can end a session after less than half of it.
+   */
+  offline(timeout: number, outlastsElections: boolean): number {
+    // A later command may have arrived, with a timeout that is short again.
+    const shortest = Math.min(timeout, this.session)
+    const safe = Math.floor(shortest * (outlastsElections ? SAFE_SHARE : 1 / 4))
+    return this.settings.offlineTimeout ?? Math.max(MIN_OFFLINE_TIMEOUT, safe)
   }
 
   /** Work that blocked the event loop will do so again, and would never finish within the usual timeout. */

@@ -9,11 +9,8 @@ import type { AttemptResult, QueueContext, WorkOptions } from './workTypes.ts'
 
 const checkOptions = check.fields({
   concurrency: check.optional(check.whole(1, 10_000)),
-  limit: check.optional(check.rate),
   timeout: check.optional(check.timerDuration(1)),
   protectMajority: check.optional(check.oneOf('afterCrash', 'always', 'never')),
-  keep: check.optional(check.count),
-  onceFor: check.optional(check.duration(0)),
 })
 
 export function work<T, R>(
@@ -22,9 +19,9 @@ export function work<T, R>(
   options: WorkOptions = {},
 ): Observable<AttemptResult<T, R>> {
   if (typeof handle !== 'function') checkModule(handle)
-  checkNames('the limit of work', options?.limit)
+  if (typeof options?.limit === 'object') checkNames('the limit of work', options.limit)
   checkOptions(options, 'options')
-  check.retention(options, 'options')
+  check.queueOptions(options, 'options')
   const { drainTimeout = Infinity, concurrency = 1, signal } = options
   if (drainTimeout !== Infinity) check.timerDuration(0)(drainTimeout, 'drainTimeout')
   const workWith = (handle: (job: Job<T>) => Work<R>, until$ = options.until$) =>

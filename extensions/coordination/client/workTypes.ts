@@ -6,12 +6,12 @@ import type { Turns } from './quarantine.ts'
 import type { ClaimSession } from './session.ts'
 import type { JobTracer } from './tracer.ts'
 
-/** Options of `queue.work`. */
+/** Options of `queue.work`. The queue stores `limit`, `onceFor` and those that begin with `keep`, until a worker names another value. */
 export interface WorkOptions extends AbortOptions {
   /** Jobs that this worker runs at a time, 1 to 10,000. Default: 1. */
   readonly concurrency?: number
-  /** How many jobs all workers with this option start together. Default: no limit. */
-  readonly limit?: Rate
+  /** How many jobs all workers of the queue start together. `Infinity` removes the limit. Default: no limit. */
+  readonly limit?: Rate | typeof Infinity
   /** Milliseconds after which an attempt is aborted and counts as an error. Default: no limit. */
   readonly timeout?: number
   /** When this emits, the worker takes no more jobs, finishes those that run, and completes. Default: never. */
@@ -26,13 +26,13 @@ export interface WorkOptions extends AbortOptions {
   readonly protectMajority?: 'afterCrash' | 'always' | 'never'
   /** How many done jobs the queue keeps, with their results. Default: 10,000. */
   readonly keep?: number
-  /** Bytes of values and results that its done jobs may have together. Default: 16 MiB; with `keep`, no limit. */
+  /** Bytes of values and results that its done jobs may have together, or `Infinity`. Default: 16 MiB; with `keep`, no limit. */
   readonly keepBytes?: number
-  /** Milliseconds for which the queue keeps a done job. Default: 7 days; with `keep`, no limit. */
+  /** Milliseconds for which the queue keeps a done job, or `Infinity`. Default: 7 days; with `keep`, no limit. */
   readonly keepFor?: number
-  /** How many failed jobs the queue keeps. Default: all. */
+  /** How many failed jobs the queue keeps, or `Infinity`. Default: all. */
   readonly keepFailed?: number
-  /** Milliseconds for which the queue keeps a failed job. Default: no limit. */
+  /** Milliseconds for which the queue keeps a failed job, or `Infinity`. Default: no limit. */
   readonly keepFailedFor?: number
   /** Milliseconds for which the queue remembers the `once` of a done job. Default: a day. */
   readonly onceFor?: number
@@ -54,4 +54,6 @@ export interface QueueContext {
   readonly name: string
   readonly turns$: Turns
   readonly tracer: JobTracer | undefined
+  /** The `keep` of a queue whose workers have never named one. */
+  readonly defaultKeep?: number
 }

@@ -1,5 +1,5 @@
 import type { PartContext } from 'rxraft'
-import { checkCommand, command03, command05, command06, command07 } from '../checks.ts'
+import { checkCommand, command03, command05, command06, command07, command08 } from '../checks.ts'
 import type { Command, CommandType, Result, ResultOf } from '../protocol.ts'
 import { SINCE } from '../rules.ts'
 import { loseJob, releaseJob, setProgress } from './attempts.ts'
@@ -42,7 +42,8 @@ export function applyCommand(
   if (!tx.allows('commandsOf03') && context.now !== undefined)
     applyRule(tx, { type: 'upgrade', rules: SINCE.commandsOf03 })
   const isCurrent = tx.allows('commandsOf03') || command?.type === 'upgrade'
-  if (tx.allows('commandsOf08') || command?.type === 'upgrade') checkCommand(command)
+  if (tx.allows('commandsOf010') || command?.type === 'upgrade') checkCommand(command)
+  else if (tx.allows('commandsOf08')) command08(command, 'command')
   else if (tx.allows('commandsOf07')) command07(command, 'command')
   else if (tx.allows('commandsOf06')) command06(command, 'command')
   else if (tx.allows('commandsOf05')) command05(command, 'command')

@@ -5,6 +5,7 @@ import { MAX_PRIORITY } from '../checks.ts'
 import type { EncodedJob, JobChange, JobState, Suspicion } from '../protocol.ts'
 import { countWaiting } from './heap.ts'
 import { countForSchedule, isHidden } from './hidden.ts'
+import { releaseOnce } from './once.ts'
 import type { JobRow, Key, QueueRow, RemovedJob, StoredState, Tables } from './tables.ts'
 import { cancelTimer } from './timers.ts'
 import type { Transaction } from './transaction.ts'
@@ -146,6 +147,7 @@ export function replaceJob(
   if (after === undefined) {
     jobs.delete([name, id])
     tx.removedJobs++
+    if (before!.state !== 'done' && tx.allows('droppedOnce')) releaseOnce(tx, name, before!)
   } else {
     const { session, fence } = after
     count(queue, after, 1)

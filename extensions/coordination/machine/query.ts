@@ -201,6 +201,7 @@ function showJob(tables: Tables, name: string, job: JobRow): EncodedJob {
 
 function dueAtOf(tables: Tables, name: string, job: JobRow): number | undefined {
   const timer = tables.timers.get(['job', name, job.id])!
+  if (timer.isDate) return timer.time
   const due = dueOf(tables, timer)
   const { now, wall } = countersOf(tables).clock
   if (due < Infinity) return wall === undefined ? undefined : wall + due - now

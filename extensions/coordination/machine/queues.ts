@@ -1,6 +1,6 @@
 // What producers and operators do with a queue.
 
-import { isTrace } from '../checks.ts'
+import { isDate, isTrace } from '../checks.ts'
 import {
   LISTEN_PERIOD,
   type Command,
@@ -13,7 +13,7 @@ import { isHidden, visibleJob } from './hidden.ts'
 import { changeOf, holdsKey, processOf, readyState, replaceJob } from './jobs.ts'
 import { assignOnce, idByOnce, releaseOnce } from './once.ts'
 import type { JobRow, QueueRow } from './tables.ts'
-import { dueJobs, setTimerAfter } from './timers.ts'
+import { dueJobs, setTimerAfter, setTimerOn } from './timers.ts'
 import { copyBytes, type Transaction, type Writable } from './transaction.ts'
 import { without } from './version02.ts'
 
@@ -46,7 +46,10 @@ export function addJob(
     tx.allows('jobDetails') ? row : without(row, 'addedAt', 'startedAt', 'finishedAt'),
   )
   if (once !== undefined) assignOnce(tx, name, once, id)
-  if (delay > 0) setTimerAfter(tx, ['job', name, id], delay)
+  // Earlier rules accept any `date`, and may have stored it with a schedule.
+  const date = tx.allows('dates') && isDate(job.date) ? job.date : undefined
+  if (delay > 0 && date !== undefined) setTimerOn(tx, ['job', name, id], date)
+  else if (delay > 0) setTimerAfter(tx, ['job', name, id], delay)
   return id
 }
 

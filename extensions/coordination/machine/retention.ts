@@ -1,6 +1,7 @@
 // When a queue forgets its finished jobs.
 
 import type { Command } from '../protocol.ts'
+import { BOUNDS } from '../retention.ts'
 import { idsIn, jobsIn, replaceJob, sizeOf } from './jobs.ts'
 import { removeJob } from './queues.ts'
 import type { FinishedState, QueueRow } from './tables.ts'
@@ -9,7 +10,6 @@ import { PORTION, type Transaction } from './transaction.ts'
 
 /** Jobs that finish within this share of their age limit expire together, with one timer. */
 const AGE_PRECISION = 0.1
-const BOUNDS = ['keepBytes', 'keepFor', 'keepFailed', 'keepFailedFor'] as const
 
 const ageLimit = ({ retention }: QueueRow, state: FinishedState): number | undefined =>
   state === 'done' ? retention?.keepFor : retention?.keepFailedFor

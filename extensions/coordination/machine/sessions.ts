@@ -12,6 +12,8 @@ import type { Transaction } from './transaction.ts'
 /** The share of its checks that every session has left after an election, to reach the new leader. */
 const LEFT_AFTER_ELECTION = 0.4
 const MAX_CHECKS = 15
+/** A process that renews in time misses fewer checks than this. */
+const SILENT_FROM = 3
 
 const timeoutOf = ({ timeout, origin, isGone }: SessionRow): number =>
   isGone === true ? origin!.crashTimeout : timeout
@@ -86,14 +88,36 @@ export function checkSession(tx: Transaction, id: string, release: (claim: Claim
   const { sessions, claims } = tx.tables
   const session = sessions.get([id])!
   const { term } = tx.position
-  const isHolding = ['held', 'removed'].some((state) => claims.scan([id, state], 1).length > 0)
+  const isHolding =
+    session.isCalled === true ||
+    ['held', 'removed'].some((state) => claims.scan([id, state], 1).length > 0)
   const misses = term === session.term ? session.misses + 1 : missesAfterElection(session)
+  if (misses >= SILENT_FROM && tx.allows('rollCalls')) callWaiters(tx, id)
   if (misses < checksOf(session) && claims.scan([id], 1).length > 0) {
     return scheduleCheck(tx, { ...session, isHolding, misses, term })
   }
   // Waiting claims go first, or the session would inherit its own locks.
   for (const state of ['waiting', 'held', 'removed']) claims.scan([id, state]).forEach(release)
   sessions.delete([id])
+}
+
+/**
+ * Asks all who wait behind a silent holder to renew, so that the silent ones end together with it. A waiter starts
+ * its work only after a renewal, so one that has not answered can lose nothing but its place.
+ */
+function callWaiters(tx: Transaction, holder: string): void {
+  const { sessions, claims, locks } = tx.tables
+  for (const { kind, name } of claims.scan([holder, 'held'])) {
+    if (kind !== 'lock' && kind !== 'leader') continue
+    for (const id of new Set(locks.scan([kind, name]).map(({ session }) => session))) {
+      const waiter = sessions.get([id])!
+      if (waiter.isHolding || waiter.origin === undefined) continue
+      const misses = Math.floor(checksOf(waiter) / CHECKS_PER_TIMEOUT)
+      const { term } = tx.position
+      scheduleCheck(tx, { ...waiter, isHolding: true, isCalled: true, misses, term })
+      tx.publish('process', waiter.origin.process, true)
+    }
+  }
 }
 
 function missesAfterElection(session: SessionRow): number {

@@ -9,6 +9,7 @@ import type {
   OnceUntil,
   Origin,
   QueueTotals,
+  Rate,
   Retention,
   ScheduleInfo,
   Suspicion,
@@ -38,7 +39,7 @@ interface Rows {
   counters: Counters
   /** `[...subject]` */
   timers: Timer
-  /** `[0, number]` until a tick starts the timer, then `[1, due, number]` */
+  /** `[0, number]` until a tick starts the timer, then `[1, due, number]`; for a date `[2, date, number]` */
   timerOrder: Timer
   /** `[...lane, ...key in timerOrder]`, for timers that were set with the rule `timerLanes`: see `timers.ts`. */
   laneOrder: Timer
@@ -196,6 +197,8 @@ export interface Timer {
   readonly isStarted: boolean
   /** When the timer is due; before its start, its length. */
   readonly time: number
+  /** With the rule `dates`: `time` is a time on the wall, and not one of the log. */
+  readonly isDate?: true
 }
 
 /** The timers up to a number count from this time, unless an earlier row covers them. */
@@ -216,6 +219,8 @@ export interface SessionRow {
   readonly origin?: Origin
   /** A server has reported its process dead. */
   readonly isGone?: boolean
+  /** It waits behind a silent holder, and has not answered yet. */
+  readonly isCalled?: boolean
 }
 
 export interface LockRow {
@@ -257,8 +262,10 @@ export interface QueueRow extends Record<StoredState, number> {
   lastOrder: number
   completed: number
   isPaused: boolean
-  /** That of the latest worker. */
   retention?: Retention & { readonly keep: number }
+  /** With the rule `queueOptions`, once a worker has named them. */
+  onceFor?: number
+  limit?: Rate | undefined
   /** Counted while the queue has a retention. */
   doneBytes?: number
   /** Waiting jobs that must run alone. */

@@ -24,9 +24,10 @@ const DATED_IDLE_INTERVAL = 60_000
 
 const NEW = [0]
 const STARTED = [1]
+const DATED = [2]
 
-const orderOf = ({ isStarted, time, number }: Timer): Key =>
-  isStarted ? [...STARTED, time, number] : [...NEW, number]
+const orderOf = ({ isStarted, isDate, time, number }: Timer): Key =>
+  isStarted ? [...(isDate ? DATED : STARTED), time, number] : [...NEW, number]
 
 const SHARED_LANES = ['session', 'limit', 'rate']
 
@@ -43,6 +44,14 @@ export function setTimerAfter(tx: Transaction, subject: TimerSubject, delay: num
 
 export function setTimerAt(tx: Transaction, subject: TimerSubject, due: number): void {
   setTimer(tx, subject, true, due)
+}
+
+/** Fires with the first tick that brings this date, however long the servers were down. */
+export function setTimerOn(tx: Transaction, subject: TimerSubject, date: number): void {
+  const { now, timers, wakeAt } = tx.clock
+  store(tx, { subject, number: timers + 1, isStarted: true, time: date, isDate: true })
+  const neededAt = Math.min(wakeAt, now + START_INTERVAL)
+  tx.clock = { ...tx.clock, timers: timers + 1, wakeAt: neededAt, awaitsDate: true }
 }
 
 function setTimer(tx: Transaction, subject: TimerSubject, isStarted: boolean, time: number): void {
@@ -98,20 +107,27 @@ export function isOver(
 
 /** Returns the ids of the first jobs of a queue whose delays are over. */
 export function dueJobs(tx: Transaction, queue: string, most: number): number[] {
-  const lane = ['job', queue, ...STARTED]
-  const isDue = ({ time }: Timer): boolean => time <= tx.clock.now
   const { laneOrder, timerOrder } = tx.tables
-  if (!laneOrder.scan(lane, 1).some(isDue)) return []
-  return laneOrder
-    .scan(lane, most)
-    .filter((timer) => isDue(timer) && timerOrder.get(orderOf(timer)) !== undefined)
-    .map(({ subject }) => subject[2] as number)
+  const dueIn = (stage: Key, upTo: number, limit: number): number[] => {
+    const lane = ['job', queue, ...stage]
+    const isDue = ({ time }: Timer): boolean => time <= upTo
+    if (!laneOrder.scan(lane, 1).some(isDue)) return []
+    return laneOrder
+      .scan(lane, limit)
+      .filter((timer) => isDue(timer) && timerOrder.get(orderOf(timer)) !== undefined)
+      .map(({ subject }) => subject[2] as number)
+  }
+  const { now, date } = tx.clock
+  const ids = dueIn(STARTED, now, most)
+  return date === undefined || ids.length >= most
+    ? ids
+    : [...ids, ...dueIn(DATED, date, most - ids.length)]
 }
 
 /** Moves the clock. Ignores a tick whose server did not know the previous tick, or the present term. */
 export function tick(
   tx: Transaction,
-  { now, ticks, timers, term, wall, restored = 0 }: Command<'tick'>,
+  { now, ticks, timers, term, wall, date, restored = 0 }: Command<'tick'>,
   fire: (subject: TimerSubject) => void,
 ): undefined {
   if (ticks !== tx.clock.ticks || term !== tx.position.term || now < tx.clock.now) return
@@ -144,6 +160,13 @@ export function tick(
   serveLanes(tx, queues, NEW, isKnown, start)
   serveFirst(timerOrder, STARTED, most, isDue, end)
   serveLanes(tx, queues, STARTED, isDue, end)
+  if (tx.clock.awaitsDate === true) {
+    const hasCome = ({ time }: Timer): boolean => date !== undefined && time <= date
+    serveFirst(timerOrder, DATED, most, hasCome, end)
+    serveLanes(tx, queues, DATED, hasCome, end)
+    const awaitsDate = timerOrder.scan(DATED, 1).length > 0
+    tx.clock = { ...tx.clock, awaitsDate, date: awaitsDate ? date : undefined }
+  }
   if (tx.allows('dueTimes')) noteStart(tx, known)
   tx.clock = { ...tx.clock, wakeAt: nextTickAt(tx) }
 }
@@ -216,11 +239,17 @@ function serveLanes(
   }
 }
 
-function nextTickAt({
-  tables: { timerOrder, windows },
-  clock: { now, wall },
-}: Transaction): number {
-  const due = timerOrder.scan(STARTED, 1)[0]?.time ?? Infinity
+/** The time of the log at which the first date will have come. */
+function firstDateAt({ tables, clock: { now, date, awaitsDate } }: Transaction): number {
+  if (awaitsDate !== true) return Infinity
+  if (date === undefined) return now + START_INTERVAL
+  return now + Math.max(0, tables.timerOrder.scan(DATED, 1)[0]!.time - date)
+}
+
+function nextTickAt(tx: Transaction): number {
+  const { timerOrder, windows } = tx.tables
+  const { now, wall } = tx.clock
+  const due = Math.min(timerOrder.scan(STARTED, 1)[0]?.time ?? Infinity, firstDateAt(tx))
   if (timerOrder.scan(NEW, 1).length > 0) return Math.min(due, now + START_INTERVAL)
   if (due === Infinity) return due
   const hasLimit = windows.scan(['limit'], 1).length > 0

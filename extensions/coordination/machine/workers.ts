@@ -9,6 +9,7 @@ import { admitWaiting } from './firings.ts'
 import { firstSuspects, idsIn, replaceJob } from './jobs.ts'
 import { leftInWindow, shortenWindow, useWindow } from './limits.ts'
 import { releaseOnce } from './once.ts'
+import { withQueueOptions } from './queueOptions.ts'
 import { endDueDelays } from './queues.ts'
 import { retain } from './retention.ts'
 import { markHolding, touchSession } from './sessions.ts'
@@ -30,9 +31,10 @@ const MAX_IDLE = 32
 const MAX_DROPPED = 256
 
 /** Finishes jobs and takes the next ones, so that a job costs its worker one commit. */
-export function work(tx: Transaction, command: Command<'work'>): ResultOf<'work'> {
+export function work(tx: Transaction, sent: Command<'work'>): ResultOf<'work'> {
+  const queue = tx.queue(sent.name)
+  const command = withQueueOptions(tx, queue, sent)
   const { name, reports, limit, wants, skipsSuspects = false } = command
-  const queue = tx.queue(name)
   const worker = workerName(command.session.id, tx.allows('callWorkers') ? command.worker : 0)
   noteRequest(tx, queue, command)
   const tally = { ...NO_TOTALS }

@@ -20,9 +20,8 @@ import {
   timer,
   type Observable,
 } from 'rxjs'
-import { wallClock } from '../ambient.ts'
 import { createAlarms } from '../client/alarms.ts'
-import { CheckedClock } from '../client/clock.ts'
+import type { CheckedClock } from '../client/clock.ts'
 import {
   NO_NEXT,
   PART,
@@ -73,24 +72,26 @@ export class ScheduleDriver {
   #fullAt = 0
   /** Plans begin behind the schedules that this server has passed, until a time of its scheduler. */
   #passed = NONE_PASSED
+  /** This follower fires in place of the leader. It waits no more, or a fast schedule would lose firings each time. */
+  #hasSteppedIn = false
 
   constructor(
     private readonly node: CoordinationNode,
-    majority$: Observable<number>,
+    clock: CheckedClock,
   ) {
-    const { scheduler, tools } = node
     this.#alarm = createAlarms(node)
-    this.#clock = new CheckedClock({
-      wall: () => wallClock(node),
-      monotonic: () => scheduler.now(),
-      majority$,
-      warn: (message) => tools.report('clock-outvoted', message),
-    })
+    this.#clock = clock
   }
 
   /** A schedule that was set may come before those that were passed. */
-  onChange(isSet: boolean): void {
-    if (isSet) this.#passed = NONE_PASSED
+  onSet(): void {
+    this.#passed = NONE_PASSED
+    this.#isStale$.next(true)
+  }
+
+  /** Of several servers that fire, the leader goes on, or else the follower with the lowest id. */
+  onAdvance(follower: string | undefined): void {
+    if (follower === undefined || follower < this.node.id) this.#hasSteppedIn = false
     this.#isStale$.next(true)
   }
 
@@ -121,15 +122,18 @@ export class ScheduleDriver {
 
   #drive(isLeader: boolean): Observable<never> {
     const { scheduler } = this.node
-    let isDriving = isLeader
+    this.#hasSteppedIn = false
     let awaited: Advance | undefined
     const follow = ({ advances, wakeAt }: Plan): Observable<unknown> => {
       const [head] = advances
       const isLeft = head?.[0] === awaited?.[0] && head?.[1] === awaited?.[1]
-      isDriving = isLeader || (head !== undefined && (isDriving || isLeft))
+      this.#hasSteppedIn ||= head !== undefined && isLeft
       awaited = head
       if (head === undefined) return this.#sleep(wakeAt)
-      const step$ = isDriving ? this.#propose(advances) : timer(STANDBY_DELAY, scheduler)
+      const step$ =
+        isLeader || this.#hasSteppedIn
+          ? this.#propose(advances, isLeader)
+          : timer(STANDBY_DELAY, scheduler)
       return step$.pipe(tap(() => this.#downtime.end()))
     }
     return this.#plan().pipe(
@@ -210,11 +214,12 @@ export class ScheduleDriver {
     }
   }
 
-  #propose(advances: readonly Advance[]): Observable<unknown> {
+  #propose(advances: readonly Advance[], isLeader: boolean): Observable<unknown> {
     return submitTo(this.node, {
       type: 'advanceSchedules',
       at: Math.floor(this.#clock.now()),
       advances,
+      ...(!isLeader && { follower: this.node.id }),
     }).pipe(
       map(({ value }) => value as ResultOf<'advanceSchedules'>),
       tap((schedule) => schedule && this.#warn('schedule-ahead', usedUp(schedule))),

@@ -19,7 +19,9 @@ import {
 import { ConfigError } from 'rxraft'
 import { boundaryOf, threadOf } from 'rxraft/internal'
 import type { LogEvent, WatchSource } from 'rxraft/client/server'
+import { wallClock } from '../ambient.ts'
 import * as check from '../checks.ts'
+import { CheckedClock } from '../client/clock.ts'
 import { Takers } from '../client/takers.ts'
 import { Observers } from '../observers.ts'
 import {
@@ -69,9 +71,15 @@ class Server {
   #hasAskedForRules = false
 
   constructor(private readonly node: CoordinationNode) {
-    const timekeeper = (this.#timekeeper = new Timekeeper(node))
     const deaths = (this.deaths = new DeathWatch(node))
     this.time$ = compareClocks(node)
+    const checked = new CheckedClock({
+      wall: () => wallClock(node),
+      monotonic: () => node.scheduler.now(),
+      majority$: this.time$,
+      warn: (message) => node.tools.report('clock-outvoted', message),
+    })
+    const timekeeper = (this.#timekeeper = new Timekeeper(node, checked))
     const leader$ = ignoreError(node.leader$)
     const restored$ = ignoreError(node.restored$)
     this.stopped$ = node.leader$.pipe(ignoreElements(), endWith(true), share())
@@ -85,7 +93,7 @@ class Server {
       .pipe(switchMap(() => readLocal(node, 'clock')))
       .subscribe((clock) => timekeeper.onRead(clock))
     restored$.subscribe(() => this.#observers.notifyAll(null))
-    this.#schedules = new ScheduleDriver(node, this.time$)
+    this.#schedules = new ScheduleDriver(node, checked)
     this.#startTasks(merge(leader$.pipe(filter(Boolean)), restored$))
     node.tools.reportUse('schedules', usesSchedules(node, merge(this.#scheduling$, restored$)))
     // The last lines must come while `trace$` is still open.
@@ -151,7 +159,8 @@ class Server {
 
   #onCommit(command: Command, { clock, changes = [] }: Result): void {
     const isSet = command.type === 'setSchedule' || command.type === 'setBoundedSchedule'
-    if (isSet || command.type === 'advanceSchedules') this.#schedules.onChange(isSet)
+    if (isSet) this.#schedules.onSet()
+    if (command.type === 'advanceSchedules') this.#schedules.onAdvance(command.follower)
     if (SCHEDULING.has(command.type)) this.#scheduling$.next()
     if (clock !== undefined) this.#timekeeper.onClock(clock)
     const origin = 'session' in command && command.session?.origin

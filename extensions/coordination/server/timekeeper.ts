@@ -1,6 +1,7 @@
 import type { Subscription } from 'rxjs'
 import type { Leader } from 'rxraft'
 import { wallClock } from '../ambient.ts'
+import type { CheckedClock } from '../client/clock.ts'
 import type { Clock, Command } from '../protocol.ts'
 import { submitTo, type CoordinationNode } from './node.ts'
 
@@ -14,6 +15,7 @@ const MAX_DOWNTIME = 86_400_000
 /**
  * Proposes a tick whenever a timer of the machine needs one. The time of a tick is that of the previous one, plus the
  * time since then on this server's monotonic clock. Only the time before this server's start comes from the wall clock.
+ * While a job waits for its `runAt`, a tick also brings the date.
  */
 export class Timekeeper {
   #clock: Clock = { now: 0, ticks: -1, timers: 0, wakeAt: Infinity }
@@ -30,7 +32,10 @@ export class Timekeeper {
   #isStarted = false
   #timer: Subscription | undefined
 
-  constructor(private readonly node: CoordinationNode) {}
+  constructor(
+    private readonly node: CoordinationNode,
+    private readonly checked: CheckedClock,
+  ) {}
 
   /** Without a leader, no tick is proposed. */
   onLeader(leader: Leader | undefined): void {
@@ -88,8 +93,13 @@ export class Timekeeper {
   }
 
   #tick(term: number): void {
-    const { ticks, timers } = this.#clock
     this.#isTicking = true
+    if (this.#clock.awaitsDate !== true) return this.#propose(term)
+    this.checked.checked().subscribe(() => this.#propose(term, Math.floor(this.checked.now())))
+  }
+
+  #propose(term: number, date?: number): void {
+    const { ticks, timers } = this.#clock
     const wall = wallClock(this.node)
     this.#latestTick = {
       type: 'tick',
@@ -98,6 +108,7 @@ export class Timekeeper {
       timers,
       term,
       wall,
+      ...(date !== undefined && { date }),
       ...this.#restored,
     }
     const onEnd = (clock?: Clock): void => {

@@ -38,7 +38,7 @@ const range = (length: number) => Array.from({ length }, (_, i) => i)
 function stateOf(size: number) {
   const state = coordination.coordination.initial.draft()
   const apply = (command: Command) => applyCommand(state.tables, command, POSITION, true).value
-  apply({ type: 'upgrade', rules: 6 })
+  apply({ type: 'upgrade', rules: 7 })
   for (const i of range(size)) {
     const own = `n${1e5 + i}`
     apply({ type: 'add', name, jobs: [{ value, once: own }, { value }] })

@@ -18,8 +18,9 @@ export const sessionOf = (id: string) => ({
 export const NAMES = ['a', 'a"', 'a\0😀']
 
 export function tickOf({ tables }: CoordinationState, ms: number, term = 1): Command {
-  const { now, ticks, timers } = countersOf(tables).clock
-  return { type: 'tick', now: now + ms, ticks, timers, term, wall: now }
+  const { now, ticks, timers, awaitsDate } = countersOf(tables).clock
+  const date = awaitsDate && { date: now + ms }
+  return { type: 'tick', now: now + ms, ticks, timers, term, wall: now, ...date }
 }
 
 export function randomCommand(
@@ -71,6 +72,18 @@ export function randomCommand(
     process: session.id,
   }
   const { rules = 0 } = countersOf(state.tables)
+  if (rules >= 7 && random() < 0.1) {
+    const named = pick(
+      {},
+      { keep: 1, onceFor: 0 },
+      { limit },
+      { limit: Infinity, keepFor: Infinity },
+    )
+    return pick<Command>(
+      { type: 'add', name, jobs: [{ ...job(), date: at + pick(10, 5000) }], at },
+      { type: 'work', name, session, reports, take: 2, keep: 2, onceFor: 100, ...later, named },
+    )
+  }
   if (rules >= 4 && random() < 0.25) {
     const address = { name, schedule: pick(...NAMES) }
     const overlap = pick('skip' as const, 'wait' as const, 'allow' as const)

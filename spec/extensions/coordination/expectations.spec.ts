@@ -24,13 +24,9 @@ describe('a job', () => {
     )
   })
 
-  it('counts downtime towards runAt, up to a day for each restart', async () => {
-    const { a, on, crash, restart, now, pass, settle } = createWorld()
-    await settle(
-      a
-        .queue('q')
-        .addAll([1, 3, 27].map((value) => ({ value, runAt: new Date(now() + value * HOUR) }))),
-    )
+  it('counts downtime towards a delay, up to a day for each restart', async () => {
+    const { a, on, crash, restart, pass, settle } = createWorld()
+    await settle(a.queue('q').addAll([1, 3, 27].map((value) => ({ value, delay: value * HOUR }))))
     pass(50)
     for (const [hours, waiting] of [
       [2, 1],

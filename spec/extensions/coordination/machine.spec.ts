@@ -26,7 +26,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }))
 const piecesOf = (state: CoordinationState) => [...machine.snapshot(state)]
 
 describe('the machine of coordination', () => {
-  const history = randomHistory(1, 1999, 200, 400, 600, 1000, 1300, 1650)
+  const history = randomHistory(1, 1999, 200, 400, 600, 900, 1150, 1400, 1650)
 
   it('gives the same results on SQLite as in memory', async () => {
     const durable = sqlite(join(folder, 'same.db'), sqliteCoordination)

@@ -25,7 +25,7 @@ it('a session releases a lock again only after its first release has failed', ()
     }
   }
   for (const fence of [1, 2])
-    session.track(fence, true, 0, { isJob: false, start: noop, lose: noop })
+    session.track(fence, true, { sentAt: 0, timeout: 30_000 }, { start: noop, lose: noop })
 
   // The release waits for its retry, as after a check that has failed.
   session.releaseHeld(1).subscribe({ error: noop })

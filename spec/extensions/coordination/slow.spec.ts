@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest'
 import { createWorld, record, SHORT_SESSION } from './world.ts'
 
 describe('a silent process', () => {
-  it('keeps its job for 30 s, and stops the work of its lock before another process starts', async () => {
+  it('stops the work of its job and its lock before another process starts', async () => {
     const { a, b, endless, isolate, pass, settle } = createWorld({ isSlow: true })
     const [jobs, locks] = [endless<Job<unknown>>(), endless<Held>()]
     await settle(a.queue('q').add('x'))
@@ -20,16 +20,17 @@ describe('a silent process', () => {
     pass(15_000)
     expect(aborted()).toEqual([[false], [false]])
     pass(12_000)
-    expect(aborted()).toEqual([[false], [true]])
+    expect(aborted()).toEqual([[true], [true]])
     pass(4000)
     expect(aborted()).toEqual([
-      [false, false],
+      [true, false],
       [true, false],
     ])
   })
 
-  it('keeps its job while the majority is down for a minute', async () => {
-    const { c, after, crash, restart, on, pass, settle } = createWorld({ isSlow: true })
+  it('keeps its job while the majority is down for a minute, if its session is longer', async () => {
+    const { after, crash, restart, on, pass, settle } = createWorld({ isSlow: true })
+    const c = on('c', { sessionTimeout: 120_000 })
     await settle(c.queue('q').add('x'))
     const worker = record(c.queue('q').work(({ attempt }) => after(70_000, attempt)))
     pass(100)

@@ -86,8 +86,7 @@ describe.for([FAST, SLOW])(
         for (const dial of site.dials) dial.isDead = true
         site.kill(site.home)
         await site.pass(24_000)
-        // Only a job goes on without the cluster.
-        expect([held.filter(({ aborted }) => aborted).length, taken]).toEqual([2, []])
+        expect([held.filter(({ aborted }) => aborted).length, taken]).toEqual([3, []])
         await site.until(() => taken.length === 3, 10_000)
       },
     )
