@@ -40,9 +40,17 @@ export interface Caller {
   call<T>(name: CallName, args: readonly unknown[], done: Done<T>, followUp?: FollowUp): void
 }
 
+/** A log has every command in plain text, so no file is created for other users to read. */
+export const PRIVATE_FILE = 0o600
+
+const privately = (name: CallName, args: readonly unknown[]): readonly unknown[] =>
+  name === 'open' ? [args[0], args[1], PRIVATE_FILE] : args
+
 export const ask = <T = void>(caller: Caller, name: CallName, ...args: unknown[]): Promise<T> =>
   new Promise((resolve, reject) =>
-    caller.call<T>(name, args, (error, result) => (error ? reject(error) : resolve(result))),
+    caller.call<T>(name, privately(name, args), (error, result) =>
+      error ? reject(error) : resolve(result),
+    ),
   )
 
 /** Node.js 20 aborts if it reads a file as UTF-8 and cannot close it, so this reads bytes. */
@@ -86,7 +94,7 @@ function functionOf(name: string): Call {
 
 /** Blocks this thread. For code that browsers load too, and that cannot wait. */
 export const askHere = <T = void>(name: CallName, ...args: unknown[]): T =>
-  functionOf(`${name}Sync`)(...args) as T
+  functionOf(`${name}Sync`)(...privately(name, args)) as T
 
 /** The same, but returns `undefined` after an error. */
 export function callHere(name: CallName, args: readonly unknown[]): unknown {

@@ -37,10 +37,9 @@ export function writeFileHere(path: string, content: string | Uint8Array, flush:
   }
 }
 
-/** Keeps the mode, and does not sync. A failure leaves no part of a copy. */
+/** Does not sync. A failure leaves no part of a copy. */
 export function copyFile(caller: Caller, from: string, to: string): Promise<void> {
   return withFile(caller, [from, 'r'], async (source) => {
-    const { mode } = await ask<{ mode: number }>(caller, 'fstat', source)
     const bytes = new Uint8Array(COPY_BYTES)
     const fill = async (target: number): Promise<void> => {
       for (let at = 0, count; ; at += count) {
@@ -53,13 +52,13 @@ export function copyFile(caller: Caller, from: string, to: string): Promise<void
       await ask(caller, 'unlink', to).catch(() => undefined)
       throw error
     }
-    await withFile(caller, [to, 'w', mode & 0o777], (target) => fill(target).catch(discard))
+    await withFile(caller, [to, 'w'], (target) => fill(target).catch(discard))
   })
 }
 
 async function withFile(
   caller: Caller,
-  opening: readonly [path: string, flag: string, mode?: number],
+  opening: readonly [path: string, flag: string],
   use: (fd: number) => Promise<void>,
 ): Promise<void> {
   const fd = await ask<number>(caller, 'open', ...opening)

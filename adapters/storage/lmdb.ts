@@ -15,7 +15,7 @@ import { lookForLog } from './missingLog.ts'
 import { checkFile } from './lmdb/checkFile.ts'
 import { waitForFirstSpace, waitForSpace } from './lmdb/waitForSpace.ts'
 import { isSegment, refuseOtherLog } from './otherLogs.ts'
-import { pool } from '../disk/calls.ts'
+import { pool, PRIVATE_FILE } from '../disk/calls.ts'
 import { withBookmarkFile } from './bookmarkFile.ts'
 import { pinDirectory } from './pinDirectory.ts'
 
@@ -82,6 +82,8 @@ async function open(
       overlappingSync: false,
       // A batch for each turn has a promise of its own, whose rejection on a full disk would end the process.
       eventTurnBatching: false,
+      // The types of the package lack this option.
+      ...{ permissionsMode: PRIVATE_FILE },
     }))
     await syncDirectory(poolFileSystem, directory)
     const commit = waitForSpace(directory, owner, (changes) => write(opened, changes))

@@ -46,7 +46,7 @@ export async function writeReplaced(
 }
 
 async function withSync(path: string, flags: string, write?: (fd: number) => Promise<void>) {
-  const fd = await call<number>('open', path, flags, 0o600)
+  const fd = await call<number>('open', path, flags)
   try {
     await write?.(fd)
     await call('fsync', fd)

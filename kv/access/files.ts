@@ -13,7 +13,7 @@ export function appendLine(path: string, line: string): void {
   // The last line of the file may lack its line end.
   const added = `${/(^|\n)$/.test(text) ? '' : end}${line}${end}`
   try {
-    writeFile(path, Buffer.from(added), 'a', 0o600)
+    writeFile(path, Buffer.from(added), 'a')
   } catch (error) {
     // After a short write, no server would start with the file.
     if (existsSync(path) && statSync(path).size > before.length) truncateSync(path, before.length)

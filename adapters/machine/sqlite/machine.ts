@@ -14,7 +14,9 @@ import type {
 } from '../../../lib/types/durableMachine.ts'
 import { nodeFileSystem } from '../../disk/fileSystem.ts'
 import { realFile } from '../../disk/links.ts'
+import { closeOwnFiles } from '../../disk/privateFiles.ts'
 import { makeDirectory } from '../../disk/publish.ts'
+import { logThread } from '../../disk/thread.ts'
 import { messageWithFlag } from '../../permissions.ts'
 import { sealStaged } from './files/copies.ts'
 import { DatabaseFile } from './files/databaseFile.ts'
@@ -214,10 +216,18 @@ function openingError(path: string, cause: unknown): Error {
   return new (isCorruption(cause) ? DatabaseDamaged : StorageError)(message, { cause })
 }
 
-/** Creates missing directories durably, and follows links, as SQLite does for its WAL. */
+/** What follows the name of a database in the names of its files. */
+const SIDE_FILE =
+  /^(\.damaged-\d+)?(-(wal|shm|journal|lock|closed|driver|damaged|staged|restored))?$/
+
+/** Creates missing directories durably, follows links as SQLite does for its WAL, and closes the files to other users. */
 async function preparePath(path: string): Promise<string> {
   await makeDirectory(nodeFileSystem, dirname(path))
-  return realFile(path)
+  const real = realFile(path)
+  const own = basename(real)
+  const isOwn = (name: string) => name.startsWith(own) && SIDE_FILE.test(name.slice(own.length))
+  await closeOwnFiles(logThread, dirname(real), isOwn)
+  return real
 }
 
 function checkOptions(options: unknown): void {

@@ -12,6 +12,8 @@ import {
   O_RDWR,
 } from '../../disk/fileSystem.ts'
 import { LOCAL_FILE_SYSTEMS } from '../../disk/freeSpace.ts'
+import { closeOwnFiles } from '../../disk/privateFiles.ts'
+import { logThread } from '../../disk/thread.ts'
 import { awaitDeadHolder, renewLiveness, LIVENESS_FILE, type Release } from './livenessFile.ts'
 
 /** A subscription of this process that uses a directory. */
@@ -29,13 +31,17 @@ interface KernelLock {
   readonly isSeenByAll: boolean
 }
 
+/** What any release has put into a data directory, apart from the lock: see docs/internals/file-format.md. */
+const OWN_NAMES =
+  /^(00\d{6,}\.log|snapshot-\d+\.(snap|state)|replaced-\d+\.backup|identity|failures|replica\.json)(\.new|(\.\d+)?\.broken)?$|^(bookmark|log-end|disk-lost|member|second-cluster|kept|damaged-\d+(\.new)?|lost-cluster(\.\d+)?|(data|lock)\.mdb)$/
+
 /** All copies of this module share one list: a bundler, or `require` beside `import`, loads it more than once. */
 const HOLDERS = Symbol.for('rxraft.directories')
 const shared = globalThis as { [HOLDERS]?: Map<string, Holder> }
 const holders = (shared[HOLDERS] ??= new Map())
 
 /**
- * Locks a directory for one subscription. Resolves with a function that releases the lock.
+ * Locks a directory for one subscription, and closes its files to other users. Resolves with a function that releases the lock.
  *
  * Rejects with `DirectoryLocked` if another one has it. If a subscription of this process is about to release
  * it, the function waits for that. Calls `lost` if this process was suspended so long that another machine
@@ -74,6 +80,7 @@ export async function lockDirectory(
   try {
     const kernelLock = await acquireKernelLock(directory, key)
     const release = await extendLock(directory, kernelLock, isLeaving, lost)
+    await closeOwnFiles(logThread, directory, (name) => OWN_NAMES.test(name))
     return () => release().finally(removeHolder)
   } catch (error) {
     removeHolder()

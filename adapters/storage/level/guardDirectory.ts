@@ -1,4 +1,5 @@
 import { ask, askHere, hasFiles, identify, isMissing, openInPlace, pool } from '../../disk/calls.ts'
+import { closeToOthers } from '../../disk/privateFiles.ts'
 import { writeTo } from '../../disk/wholeFiles.ts'
 import type { KeyValueStore } from '../custom/keyValueStore.ts'
 import { damaged, readJson, readRecord, sealJson } from '../custom/records.ts'
@@ -38,6 +39,8 @@ export function guardDirectory(directory: string | undefined, prefix: string): G
   return async (store) => {
     const names = list()
     if (!names.some(isOfLevel)) return store
+    // LevelDB creates further files at any time, and takes no mode for them.
+    await closeToOthers(pool, directory)
     const isEmpty = (await readRecord(store, STATE)) === undefined
     if (isEmpty) refuseOtherLog('level', directory, names)
     let { writes } = (await readJson<{ writes: number }>(store, WRITES)) ?? { writes: 0 }

@@ -76,7 +76,7 @@ function start(member: Member, file: string, directory: string): DemoServer {
     ...DEMO_MEMBERS.flatMap((member) => ['--member', `${member.id}=${member.peer},${member.http}`]),
   ]
   const log = join(directory, `${id}.log`)
-  const output = openSync(log, 'a')
+  const output = openSync(log, 'a', 0o600)
   // The servers stop when this channel closes, even if this process was killed.
   const child = spawn(process.execPath, [...process.execArgv, file, ...args], {
     stdio: ['ignore', 'ignore', output, 'ipc'],

@@ -57,7 +57,7 @@ const isMember = ({ id, members, commitIndex }: Status): boolean =>
   listedMembers(members).some((member) => member.id === id)
 
 async function write(directory: string): Promise<void> {
-  const file = await open(join(directory, FILE), 'a')
+  const file = await open(join(directory, FILE), 'a', 0o600)
   try {
     await file.sync()
   } finally {

@@ -12,6 +12,7 @@ import {
   O_RDWR,
   promisify,
 } from '../../../disk/fileSystem.ts'
+import { reserveFile } from '../../../disk/privateFiles.ts'
 import { syncDirectory } from '../../../disk/publish.ts'
 import { Checkpointer } from './checkpointer.ts'
 import { checkUntouched, compareWithClose, recordClose } from './closeRecord.ts'
@@ -67,6 +68,8 @@ export class DatabaseFile<C, R> {
     await releaseIfUnlocked(path)
     await checkNoDamage(path)
     const sinceClose = await compareWithClose(path)
+    // SQLite gives the mode of this file to its WAL and its other files.
+    reserveFile(path)
     const opened: { close(): unknown }[] = []
     const connect = (): Connection => {
       const connection = driver.connect(path)

@@ -1,4 +1,5 @@
 import { isThere } from '../../../disk/blocking.ts'
+import { reserveFile } from '../../../disk/privateFiles.ts'
 import { untilAvailable } from '../../../disk/untilAvailable.ts'
 import { CHECKSUM_MS, closeRecordOf } from './closeRecord.ts'
 import { resultCodeOf, type Driver } from '../drivers.ts'
@@ -14,6 +15,7 @@ const RETRY_MS = 20
  */
 export async function lock(path: string, driver: Driver): Promise<() => void> {
   const attempt = (): (() => void) => {
+    reserveFile(`${path}-lock`)
     const connection = driver.connect(`${path}-lock`)
     try {
       connection.exec('pragma busy_timeout = 0; pragma journal_mode = memory; begin exclusive')

@@ -1,5 +1,6 @@
 import { canCreateIn } from '../../../disk/blocking.ts'
 import { backgroundFileSystem as files, removeIfThere } from '../../../disk/fileSystem.ts'
+import { reserveFile } from '../../../disk/privateFiles.ts'
 import { publish, syncFile } from '../../../disk/publish.ts'
 import { readNumber, type Connection, type Statement } from '../drivers.ts'
 
@@ -40,6 +41,7 @@ export async function copyIfSparse(connection: Connection, path: string): Promis
   if (!isSparse || pragma(connection, 'auto_vacuum') !== 0) return false
   const staged = `${path}-staged`
   try {
+    reserveFile(staged)
     connection.exec(
       `pragma auto_vacuum = incremental; vacuum into '${staged.replaceAll("'", "''")}'`,
     )
