@@ -22,7 +22,8 @@ import { boundaryOf } from '../lib/boundary/boundary.ts'
 import { guarded, timingOf } from '../lib/boundary/operatorRows.ts'
 import { linkOf, type AnyPart } from '../lib/boundary/part.ts'
 import { threadOf } from '../lib/boundary/thread.ts'
-import { isRaftError, messageOf } from '../lib/protocol/errors.ts'
+import { isRaftError } from '../lib/protocol/errors.ts'
+import { describeThrown } from '../lib/protocol/support/withoutValues.ts'
 import type { Index, Millis } from '../lib/protocol/types.ts'
 import type { Call, Checked, HasCalls, ResultFor } from '../lib/types/calls.ts'
 import type { RaftNode, SubmitObserver } from '../lib/types/node.ts'
@@ -67,15 +68,18 @@ export function proposeWhenDue(
   ...rest: [command: unknown]
 ): InputOperator<DueTime, unknown> {
   const node = nodeFor('proposeWhenDue', target as Node, 'it runs on the leader')
-  const warn = (problem: string): Observable<never> => {
-    node.tools.report('due-work-failed', `proposeWhenDue ${problem}`)
+  const warn = (problem: string, cause?: unknown): Observable<never> => {
+    node.tools.report('due-work-failed', `proposeWhenDue ${problem}`, cause)
     return EMPTY
   }
   // An error would end the process of each leader in turn, because all have the same state.
   const onError = (error: unknown): Observable<never> =>
     isRaftError(error) && error.retryable
       ? EMPTY
-      : warn(`repeats its command, which has failed: ${messageOf(error)}`)
+      : warn(
+          `repeats its command, which has failed with ${describeThrown(isRaftError(error) ? (error.cause ?? error) : error)}`,
+          error,
+        )
   const { wrap = identity } = linkOf(target) ?? {}
   const attempt$ = defer(() => submitted(node, wrap(rest[0]))).pipe(catchError(onError))
   const until = (time: DueTime): Observable<number> => {

@@ -1,5 +1,6 @@
 // What a machine asks of commands before they enter the log. A replay never looks at it.
 
+import { quotable } from '../protocol/support/withoutValues.ts'
 import type { Awaitable } from '../types/durableMachine.ts'
 
 /** The conditions of one type of command. */
@@ -100,7 +101,7 @@ export function unknownType(
       : `the ${kind} has no type`
   const names = [...known].sort().join(', ')
   const expected = names === '' ? 'the machine has none' : `expected { type } with one of ${names}`
-  return new TypeError(`${problem}: ${expected}`)
+  return quotable(new TypeError(`${problem}: ${expected}`))
 }
 
 export function mapRules<From, To>(

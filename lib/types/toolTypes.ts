@@ -89,7 +89,7 @@ export interface NodeTools {
   /** The listeners for clients keep these counts up to date. */
   readonly clients: ClientCounts
   /** Reports a notice to the option `log` and to `trace$`. */
-  report(code: string, message: string): void
+  report(code: string, message: string, cause?: unknown): void
   /** When the cluster was restored from a backup, in ms since 1970. Each election since then adds about 1 ms. */
   restoredAt(): number | undefined
   /** The level of `seal` that this server has applied. */

@@ -5,6 +5,7 @@ export interface Route {
   readonly since: number
 }
 
+import { quotable } from '../../lib/protocol/support/withoutValues.ts'
 /** Returns a function that takes the name off a command or query. */
 export const unwrapperFor = (
   name: string,
@@ -34,9 +35,11 @@ export function createRouter<T extends Route>(
 function unknownPart(name: unknown, routes: readonly Route[]): TypeError {
   const names = routes.map((route) => route.name).sort()
   const expected = `expected [name, value] with one of ${names.join(', ')}`
-  if (typeof name !== 'string') return new TypeError(`no part is named: ${expected}`)
-  return new TypeError(
-    `there is no part "${name}": ${expected}. A new part needs node.promises.upgrade()`,
+  if (typeof name !== 'string') return quotable(new TypeError(`no part is named: ${expected}`))
+  return quotable(
+    new TypeError(
+      `there is no part "${name}": ${expected}. A new part needs node.promises.upgrade()`,
+    ),
   )
 }
 

@@ -1,10 +1,9 @@
-import { messageOf } from '../../lib/protocol/errors.ts'
+import { describeThrown } from '../../lib/protocol/support/withoutValues.ts'
 import type { Step } from '../../lib/protocol/turn.ts'
 import type { Applied } from '../../lib/types/node.ts'
 
 /** An application may refuse thousands of commands a second by throwing. */
 const PAUSE_MS = 60_000
-const LONGEST_TEXT = 200
 
 type Failure = Extract<Applied<unknown, unknown>, { ok: false }>
 
@@ -17,8 +16,7 @@ export function failureWatch(notice: (message: string, cause: unknown) => void) 
     const others = unnoticed === 1 ? '' : `, and ${unnoticed - 1} more times since the last notice`
     unnoticed = 0
     held = undefined
-    const text = JSON.stringify(messageOf(error).slice(0, LONGEST_TEXT))
-    notice(`\`apply\` threw ${text} at entry ${index}${others}`, error)
+    notice(`\`apply\` threw ${describeThrown(error)} at entry ${index}${others}`, error)
   }
   const onFailure = (failure: Failure, at: number): void => {
     unnoticed++

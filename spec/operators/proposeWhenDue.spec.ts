@@ -95,7 +95,7 @@ describe('proposeWhenDue', () => {
     const { times, results, warnings, pass } = start(time$, -1)
     pass(3500)
     expect([times, results]).toEqual([SLOWER, []])
-    expect(warnings()[0]!.message).toContain('overdraft')
+    expect(warnings()[0]!.message).toMatch(/with Error in .*support.ts/)
   })
 
   it.each([

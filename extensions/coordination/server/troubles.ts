@@ -48,7 +48,11 @@ function lineOf({ kind, queue, id, detail }: Trouble, counts: ReadonlyMap<string
   const job = `job ${id} of the queue ${JSON.stringify(queue)}`
   const [code, one, many] =
     kind === 'failed'
-      ? ['job-failed', `${job} failed for good: ${detail}`, 'jobs failed for good']
+      ? [
+          'job-failed',
+          `${job} failed for good. Its field \`error\` says why`,
+          'jobs failed for good',
+        ]
       : [
           'job-lost',
           `${job} lost its worker ${detail}, which died or fell silent`,

@@ -1,4 +1,4 @@
-import { messageOf } from '../support/messageOf.ts'
+import { describeThrown } from '../support/withoutValues.ts'
 import type { Index, NodeId } from '../types.ts'
 import { RaftError } from './raftError.ts'
 
@@ -28,7 +28,7 @@ export class ReplayFailed extends RaftError {
     const command = type === undefined ? 'command' : `command ${JSON.stringify(type)}`
     super(
       `the ${command} at entry ${index} succeeded ${peer === undefined ? 'before' : `on ${peer}`}, but this code ` +
-        `fails to replay it: ${messageOf(cause)}. ${stops(directory)}. ` +
+        `fails to replay it: it throws ${describeThrown(cause)}. ${stops(directory)}. ` +
         `Start it again with the code that ran this command. ${otherCases(lastIndex)}`,
       { cause },
     )

@@ -102,7 +102,8 @@ describe.each(['tcp', 'ws'] as const)('over %s, on three servers', (wire) => {
       if (number === 1) leader = await sites.changeLeader()
     }
     expect(messages.length > 0).toBe(logs === true)
-    if (refusal?.includes('threw')) expect(messages[0]).toContain(PRIVATE)
+    if (refusal?.includes('threw')) expect(messages[0]).toMatch(/Error in .*allow.spec.ts/)
+    expect(messages.join()).not.toContain(PRIVATE)
   })
 
   it('each request before the secret ends the connection, and writes nothing', async () => {

@@ -24,7 +24,9 @@ it('jobs that fail for good are in the log at once, and then summed up once a mi
   )
   pass(1000)
   expect(lines('job-failed')).toEqual([
-    expect.stringMatching(/^job 1 of the queue "mails" failed for good: Error: no.+route$/),
+    expect.stringMatching(
+      /^job 1 of the queue "mails" failed for good. Its field `error` says why$/,
+    ),
   ])
   pass(60_000)
   expect(lines('job-failed').slice(1)).toEqual([

@@ -117,7 +117,7 @@ it('a restart does not report the throws of apply again', () => {
 it('a throw of apply gives a notice once a minute, and a metric', () => {
   const meter = new Meter()
   expect(logOf(() => ({}), { 0: -1, 1000: -1, 2000: -1, 3000: 1, 70_000: -1 }, meter)).toEqual([
-    expect.stringMatching(/`apply` threw "below\\nzero" at entry \d+$/),
+    expect.stringMatching(/`apply` threw \w*Error in .+ at entry \d+$/),
     expect.stringMatching(/, and 2 more times since the last notice$/),
   ])
   const node = raft({ id: 'a', machine, storage: memory() })

@@ -80,11 +80,11 @@ it('a handler that fails gets the same commit again, ever later, and the log say
   expect(sent).toEqual([1, 2])
   expect(times.map((at) => at - times[0]!)).toEqual([0, 250, 750, 750])
   expect(world.notices.find(({ code }) => code === 'consumer-failed')?.message).toMatch(
-    /"mailer".*no mail server/,
+    /"mailer".*Error in .*consume.quick.spec/,
   )
 })
 
-it('the log quotes only the beginning of a huge error of a handler', () => {
+it('the log does not quote a huge error of a handler', () => {
   const world = bank()
   mailer(world, () => {
     throw new Error('x'.repeat(100_000))

@@ -139,7 +139,7 @@ export const calls: Remedy[] = [
     title: 'a command that throws succeeds with a corrected command or machine',
     advice: {
       'error command-failed': 'Correct the command, or the state machine',
-      'notice command-failed': 'a bug',
+      'notice command-failed': '`apply` threw Error in',
     },
     async follow() {
       const s = await running('abc', { machine: buggy })

@@ -62,7 +62,7 @@ const lagging = () => running('abc', (id) => (id === 'a' ? FORGETFUL : {}))
 export const consumers: Remedy[] = [
   {
     title: 'a consumer that fails repeats its commit until the cause is gone',
-    advice: { 'notice consumer-failed': 'repeats it until it succeeds: no route' },
+    advice: { 'notice consumer-failed': 'repeats it until it succeeds' },
     async follow() {
       const s = await running('a')
       let [hasRoute, sent] = [false, 0]

@@ -20,7 +20,7 @@ export const jobs: Remedy[] = [
     title: 'a job that failed for good is done after `retry`, once its cause is gone',
     advice: {
       'error job-failed': 'Remove the cause, then call `queue.retry(id)`',
-      'notice job-failed': 'no route',
+      'notice job-failed': 'Its field `error` says why',
     },
     async follow() {
       const { s, shop } = await coordinating()
@@ -30,6 +30,7 @@ export const jobs: Remedy[] = [
       const id = await s.done(mails.add(1, { attempts: 1 }))
       await s.fails('job-failed', mails.result(id))
       await s.logs('a', 'job-failed')
+      expect((await s.done(mails.get(id)))?.error).toContain('no route')
       hasRoute = true
       await s.done(mails.retry(id))
       expect(await s.done(mails.result(id))).toBe('sent')
@@ -50,6 +51,19 @@ export const jobs: Remedy[] = [
       }
       gotError('job-not-found', await outcomeOf(() => firstOfThree(1)))
       expect(await firstOfThree(3)).toBe(1)
+    },
+  },
+  {
+    title: 'a result that was too large arrives as its id',
+    advice: { 'error result-not-stored': 'store the result elsewhere, and return its id' },
+    async follow() {
+      const { s, shop } = await coordinating()
+      const [queue, report] = [shop.queue<boolean>('reports'), 'x'.repeat(600_000)]
+      const stored: string[] = []
+      duringTest(queue.work(({ value: isById }) => (isById ? stored.push(report) - 1 : report)))
+      await s.fails('result-not-stored', queue.result(await s.done(queue.add(false))))
+      const id = await s.done(queue.result(await s.done(queue.add(true))))
+      expect(stored[id as number]).toBe(report)
     },
   },
   {

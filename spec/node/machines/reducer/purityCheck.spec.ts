@@ -45,7 +45,7 @@ async function applied(given: Machine<State, Add, unknown>, options = {}) {
   return { result, again, told }
 }
 
-const command = 'for the command {"add":"x"}'
+const command = 'for a command without a type'
 
 describe('the option strict', () => {
   it('the option strict accepts a pure reducer', async () => {

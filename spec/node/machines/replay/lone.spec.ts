@@ -18,7 +18,7 @@ const wrapped = combine({ shop: first }) as unknown as Shop
 
 describe.each([
   ['a renamed command', renamed, 'there is no command "book"'],
-  ['a new field', throwing, 'toLowerCase'],
+  ['a new field', throwing, 'TypeError in .*releases.ts'],
   ['combine without main', wrapped, 'no part is named'],
 ])('after %s', (_name, machine, thrown) => {
   it('a server that was killed right after a result stops, and starts again with the old code', () => {
