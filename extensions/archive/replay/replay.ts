@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises'
-import { noop } from 'rxjs'
+import { NEVER, noop } from 'rxjs'
 import { ConfigError, EntryFailed, messageOf, WrongDatabase, type Index } from 'rxraft'
 import { isDurable } from '../../../lib/options/checks.ts'
 import { resolveSettings } from '../../../lib/options/settings.ts'
@@ -29,7 +29,9 @@ export interface ReplayContext {
 
 /** Throws `ConfigError` for a wrong machine or codec. */
 export const settingsFor = ({ machine, codec }: ReplayOptions<unknown>): PastSettings => ({
-  ...resolveSettings({ id: 'past', machine, codec } as Parameters<typeof resolveSettings>[0]),
+  ...resolveSettings({ id: 'past', machine, codec, storage: () => NEVER } as Parameters<
+    typeof resolveSettings
+  >[0]),
   notices: { report: noop, isObserved: false },
 })
 
