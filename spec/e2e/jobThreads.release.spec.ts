@@ -6,7 +6,12 @@ import { forTest } from '../support/forTest.ts'
 
 const HANDLER = `
 import { isMainThread } from 'node:worker_threads'
+import { of } from 'rxjs'
+class Card { #pin = 1; has(pin) { return pin === this.#pin } }
 export default function resize({ value, progress }) {
+  if (value.bytes) return { text: value.bytes.toString(), bytes: value.bytes, url: new URL('a:b') }
+  if (value === 'stream') return of(1, 2)
+  if (value === 'private') return { card: new Card() }
   progress('begun')
   if (value === 'exit') process.exit(3)
   if (value === 'crash') return new Promise(() => setImmediate(() => { throw new Error('uncaught') }))
@@ -31,11 +36,12 @@ const jobs = { missing: await firstValueFrom(queue.work(new URL('./missing.mjs',
 queue.work(new URL('./handler.mjs', import.meta.url)).subscribe()
 await firstValueFrom(queue.watch(spinning).pipe(filter(({ progress }) => progress === 'begun')))
 await queue.remove(spinning)
-for (const value of ['exit', 'crash', 'throw', 'getter', 'final', 'unfit', 'good']) {
+for (const value of ['exit', 'crash', 'throw', 'getter', 'final', 'unfit', 'good', 'stream', 'private']) {
   const id = await queue.add(value, { attempts: value === 'final' ? 3 : 1 })
   await queue.result(id).catch(() => {})
   jobs[value] = await queue.get(id)
 }
+jobs.bytes = await queue.result(await queue.add({ bytes: Buffer.from('a') }))
 console.log(JSON.stringify(jobs))
 running.unsubscribe()
 `
@@ -56,5 +62,8 @@ it('a handler in a thread that spins, exits or crashes ends only its thread', as
     final: { state: 'failed', attempt: 1 },
     unfit: { state: 'done' },
     good: { result: [false] },
+    stream: { result: 2 },
+    private: { state: 'done', error: 'Error: TypeError: result.card is no plain data' },
+    bytes: { text: 'a', bytes: { type: 'Buffer' }, url: 'a:b' },
   })
 })

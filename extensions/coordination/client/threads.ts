@@ -18,6 +18,7 @@ import { expecting } from '../checks.ts'
 import { JobFailed, RetryLater } from '../errors.ts'
 import { UnfitResult, type Job } from './attempt.ts'
 import { warnOnce } from './options.ts'
+import { buffersIn, restoreBuffers, THREAD_VALUES, type Marked } from './threadValues.ts'
 
 /** In a variable, so that bundlers leave the optional package alone. */
 const POOL_PACKAGE = 'tinypool'
@@ -32,6 +33,7 @@ const describe = (error, depth) => Object(error) !== error ? { message: String(e
   ...(depth > 0 && error.cause !== undefined && { cause: describe(error.cause, depth - 1) }),
   ...(depth > 0 && Array.isArray(error.errors) && { errors: error.errors.slice(0, 4).map((it) => describe(it, depth - 1)) }),
 }
+${THREAD_VALUES}
 // The pool notices an uncaught error, but not an exit.
 const { exit } = process
 process.on('uncaughtExceptionMonitor', () => {
@@ -42,14 +44,15 @@ process.exit = (code = 0) => {
   queueMicrotask(() => { throw error })
   throw error
 }
-export default async ({ href, job, port }) => {
+export default async ({ href, job, buffers, port }) => {
   const { default: exported } = await import(href)
   const handle = exported?.default ?? exported
   if (job === undefined) return typeof handle
-  const progress = (value) => port.postMessage({ progress: value })
+  const progress = (value) => port.postMessage(sendable('progress', value))
+  for (const bytes of buffers) Object.setPrototypeOf(bytes, Buffer.prototype)
   try {
-    const result = await handle({ ...job, progress, signal: new AbortController().signal })
-    try { port.postMessage({ result }) } catch (error) { port.postMessage({ unfit: String(error) }) }
+    const result = await lastOf(await handle({ ...job, progress, signal: new AbortController().signal }))
+    try { port.postMessage(sendable('result', result)) } catch (error) { port.postMessage({ unfit: String(error) }) }
   } catch (error) {
     port.postMessage({ error: describe(error, 4) })
   } finally {
@@ -128,8 +131,9 @@ async function runInThread(
   ).MessageChannel)()
   let outcome: Outcome | undefined
   let badProgress: { readonly error: unknown } | undefined
-  port1.on('message', (message: Outcome | { progress: unknown }) => {
+  port1.on('message', (message: (Outcome | { progress: unknown }) & Marked) => {
     try {
+      restoreBuffers(message)
       if ('progress' in message) progress(message.progress)
       else outcome = message
     } catch (error) {
@@ -138,7 +142,10 @@ async function runInThread(
   })
   const closed = new Promise((resolve) => port1.once('close', resolve))
   try {
-    await pool.run({ href, job, port }, { signal, transferList: [port] })
+    await pool.run(
+      { href, job, buffers: buffersIn(job.value), port },
+      { signal, transferList: [port] },
+    )
   } finally {
     // This has an effect only if no thread got the port.
     port.close()
