@@ -45,7 +45,10 @@ node.onStop(() => server.close())
 serveWebSockets(node, {
   cluster: 'monitor',
   server,
-  checkRequest: (request) => (userOf(tokenOf(request)) ? undefined : 'log in first'),
+  checkRequest(request) {
+    const user = userOf(tokenOf(request))
+    return user === undefined ? 'log in first' : { user }
+  },
   // A page may do only this, and only in the name of its token's user.
   allow: {
     query: (query, { token }) => 'type' in query && query.type === 'list' && setUser(query, token),

@@ -12,8 +12,10 @@ export class Pages {
   createWebSocketOptions(): RaftWebSocketOptions<typeof machine> {
     return {
       cluster: 'cinema',
-      checkRequest: (request) =>
-        this.tokens.userOf('page', tokenOf(request)) ? undefined : 'log in first',
+      checkRequest: (request) => {
+        const user = this.tokens.userOf('page', tokenOf(request))
+        return user === undefined ? 'log in first' : { user }
+      },
       allow: {
         query: (query, caller) =>
           'type' in query && query.type === 'seats' && this.setUser(query, caller),

@@ -22,8 +22,7 @@ export const belongsToUser = (handler: RequestHandler): handler is PendingPropos
 export const isLasting = (handler: RequestHandler): boolean =>
   handler.received !== undefined || (handler instanceof PendingProposal && !belongsToUser(handler))
 
-const NO_PROOF =
-  'The client repeats a command with a new token only if the option `userOf` of connect() shows the same user'
+const NO_PROOF = 'The client repeats a command with a new token only on proof of the same login'
 
 /** The refusals that wait for a new token, and the ways in which they end. */
 export class HeldRefusals {
@@ -60,11 +59,12 @@ export class HeldRefusals {
     this.#end(matches, ({ error }) => error)
   }
 
-  /** The same for commands, with the advice to give `userOf`. */
-  failWithoutProof(lacksProof: (login: Login) => boolean): void {
+  /** The same for the commands whose login is in doubt, with that reason as advice. */
+  failWithoutProof(doubtAbout: (login: Login) => string | undefined): void {
     this.#end(
-      ({ handler, login }) => belongsToUser(handler) && lacksProof(login),
-      ({ error }) => new InvalidRequest(error.reason, 'none', false, NO_PROOF),
+      ({ handler, login }) => belongsToUser(handler) && doubtAbout(login) !== undefined,
+      ({ error, login }) =>
+        new InvalidRequest(error.reason, 'none', false, `${NO_PROOF}: ${doubtAbout(login)!}`),
     )
   }
 

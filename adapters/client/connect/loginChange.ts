@@ -5,7 +5,7 @@ import { InvalidRequest } from '../protocol/errors.ts'
 import type { ClientConfig } from './clientConfig.ts'
 import { isCommand, type RequestHandler } from './connectionTypes.ts'
 import { belongsToUser, HeldRefusals, isLasting, type Held } from './heldRefusals.ts'
-import { isSameUser, type Login } from './login.ts'
+import { doubtOfTokens, isProvable, mayBeSame, type Login } from './login.ts'
 import type { Spare } from './spare.ts'
 
 /** Milliseconds between two looks at the commands of the former login. */
@@ -16,6 +16,9 @@ const PATIENCE_MS = 2_000
 
 /** Milliseconds for which a token is too young to have expired. Some functions sign a new one at each call. */
 const FRESH_MS = 1_000
+
+const NO_PROOF =
+  "give connect() the option `userOf`, or let the server's checkRequest return { user: id }"
 
 type Phase =
   | { readonly name: 'steady' | 'closed' }
@@ -104,10 +107,10 @@ export class LoginChange {
     this.#refused.set(held.login.token, held.login)
     if (phase.name === 'renewing') return this.#failUnlessOf(phase.next)
     if (phase.name === 'steady') this.#ask()
-    if (!belongsToUser(held.handler) || held.login.user !== undefined) return
+    if (!belongsToUser(held.handler) || isProvable(held.login)) return
     // No token can mend this one. It waits a moment only so that it gets no advice if the token stays the same.
     const fail = (): void => {
-      this.#held.failWithoutProof(({ user }) => user === undefined)
+      this.#held.failWithoutProof((login) => (isProvable(login) ? undefined : NO_PROOF))
       this.owner.drained()
     }
     queueMicrotask(() => this.#after(0, fail))
@@ -178,13 +181,15 @@ export class LoginChange {
   }
 
   #failUnlessOf(next: Login): void {
-    this.#held.failWithoutProof((login) => !isSameUser(login, next))
+    this.#held.failWithoutProof((login) =>
+      mayBeSame(login, next) ? undefined : doubtOfTokens(login, next),
+    )
     this.owner.drained()
   }
 
   /** `holders` have needed the former login since before the refusal. */
   #renew(login: Login, holders: readonly LoginHolder[]): void {
-    const isSame = [...this.#refused.values()].every((it) => isSameUser(it, login))
+    const isSame = [...this.#refused.values()].every((it) => mayBeSame(it, login))
     const next = isSame ? login : { ...login, period: {} }
     const waiting = this.#enter({ name: 'renewing', next })
     this.#failUnlessOf(next)

@@ -196,6 +196,7 @@ export class ServerPool implements ConnectionOwner {
   lost(handlers: readonly RequestHandler[]): void {
     if (this.isClosed) return
     if (this.route?.isOpen === false) this.route = undefined
+    if (this.servers.every(({ isDown }) => isDown)) this.config.logins.missed()
     this.owner.recover(handlers)
     this.review()
     const { refusal } = this

@@ -61,10 +61,10 @@ export const tokenReplaced = (): RaftError =>
     true,
   )
 
-export const loginChanged = (outcome: Outcome): RaftError =>
+export const loginChanged = (outcome: Outcome, doubt: string): RaftError =>
   new ServerError(
     'login-changed',
-    'the login has changed since the command was made, and `userOf` does not show the same user',
+    `the command is not sent with another login than the one at which it was made: ${doubt}`,
     outcome,
     false,
   )

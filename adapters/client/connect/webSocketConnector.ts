@@ -16,6 +16,7 @@ import {
 } from './endpoint.ts'
 import type { Login } from './login.ts'
 import { webSocketUrl } from './webSocketUrl.ts'
+import { decodeLoginProof, LOGIN_PROOF } from '../protocol/loginProof.ts'
 import { NEEDS_LEADER, READS_CODES, readWelcome } from '../protocol/refusals.ts'
 import { tokenProtocol } from '../protocol/token.ts'
 import {
@@ -56,7 +57,7 @@ export function webSocketConnector(
     const connectWith = (login: Login, wishes: readonly string[]) => {
       const shown = login.token === undefined ? [] : [tokenProtocol(login.token)]
       return openWebSocket(
-        () => dial([SUBPROTOCOL, ...shown, READS_CODES, ...wishes]),
+        () => dial([SUBPROTOCOL, ...shown, LOGIN_PROOF, READS_CODES, ...wishes]),
         config,
       ).pipe(
         concatMap((stream) =>
@@ -64,7 +65,7 @@ export function webSocketConnector(
             clientHandshake(connection, config, auth),
           ),
         ),
-        map((server) => ({ ...server, login })),
+        map((server) => ({ ...server, login: { ...login, ...server.login } })),
       )
     }
     const connect = (login?: Login, ...wishes: string[]) =>
@@ -140,9 +141,9 @@ function clientHandshake(
     return sendAndReceive(connection, 'hello', hello).pipe(
       concatMap((answer) => answerChallenge(connection, answer, hello, auth)),
       map(({ answer, expected }) => {
-        const { from, incarnation } = readWelcome(answer)
+        const { from, to, incarnation } = readWelcome(answer)
         if (incarnation !== expected) throw refusal('it does not know the secret')
-        return { connection, id: from }
+        return { connection, id: from, login: { proof: decodeLoginProof(to) } }
       }),
     )
   })

@@ -15,6 +15,8 @@ export interface AuthenticatedClient {
   readonly hello: Hello
   /** The server's own proof, which its welcome carries; '1' without a secret. */
   readonly incarnation: string
+  /** Takes the place of the client's name in the welcome. */
+  readonly loginProof?: string
 }
 
 /** What a listener adds to the handshake. */
@@ -42,11 +44,12 @@ export function acceptClient(
   const exchange = (connection: Connection) =>
     authenticate(connection).pipe(
       pacer.inTurn(),
-      map(({ hello, incarnation }) => {
+      map(({ hello, incarnation, loginProof }) => {
         admit(hello)
-        const { cluster, from: to } = hello
+        const { cluster, from: name } = hello
+        const to = loginProof ?? name
         connection.write(frame('welcome', encodeHello({ cluster, from: id, to, incarnation })))
-        return { connection, name: to }
+        return { connection, name }
       }),
       catchError((error: unknown) => {
         if (error instanceof ClientRefusal) throw refuse(connection, error)

@@ -28,6 +28,8 @@ import { createChallenge, toHex, type HmacAuth } from '../protocol/hmacAuth.ts'
 import { NEEDS_LEADER, refusalFrame } from '../protocol/refusals.ts'
 import { ClientRefusal } from './clientRefusal.ts'
 import { handshakesThatFit, holdConnection, noRoomToConnect } from './connectionMemory.ts'
+import { LOGIN_PROOF } from '../protocol/loginProof.ts'
+import { admittedUser, proveLogin, type Admission } from './proveLogin.ts'
 import { RequestChecks } from './requestChecks.ts'
 import type { Arrival, ConnectionHooks } from './serveConnections.ts'
 import type { ListenerConfig } from './listenerConfig.ts'
@@ -68,7 +70,7 @@ export interface WebSocketListenerOptions extends UpgradeRules {
   readonly path: string
   readonly auth: HmacAuth | undefined
   readonly needsSecret: (request: IncomingMessage) => Awaitable<boolean>
-  readonly checkRequest: (request: IncomingMessage) => Awaitable<string | undefined>
+  readonly checkRequest: (request: IncomingMessage) => Awaitable<Admission>
 }
 
 type AcceptOptions = WebSocketListenerOptions & ListenerConfig & { readonly mayStay: () => boolean }
@@ -205,18 +207,12 @@ function admitAndAuthenticate(
     // A refusal goes over the open WebSocket, because browsers show a page nothing of an HTTP error.
     checkUpgrade(upgrade.request, options)
     return checks.ask('checkRequest', () => options.checkRequest(upgrade.request))
-  }).pipe(
-    tap((reason) => {
-      if (reason === undefined) return
-      if (typeof reason === 'string') throw refusal(reason)
-      throw refusal('checkRequest refuses it: only `undefined` admits a client')
-    }),
-  )
+  }).pipe(map(admittedUser))
   // The hello can arrive during the check, and the reader reuses its bytes.
   const hello$ = connection.next$.pipe(map((first) => ({ ...first, head: first.head.slice() })))
   const needsSecret$ = checks.ask('needsSecret', () => options.needsSecret(upgrade.request))
   return zip(admitted$, hello$).pipe(
-    concatMap(([, first]) => {
+    concatMap(([user, first]) => {
       const hello = readHello(first, 'hello')
       // A client that has a secret waits for the server's proof, even if it needs none itself.
       return (hello.incarnation === '1' ? needsSecret$ : of(true)).pipe(
@@ -224,6 +220,11 @@ function admitAndAuthenticate(
           options.auth === undefined || needsSecret === false
             ? of({ hello, incarnation: '1' })
             : authenticate(connection, hello, first.head, options.auth),
+        ),
+        map((client) =>
+          offers(upgrade.request, LOGIN_PROOF)
+            ? { ...client, loginProof: proveLogin(upgrade.request, user, hello.from) }
+            : client,
         ),
       )
     }),

@@ -261,7 +261,7 @@ it('a check that ends the connection of an expired token gets the call again wit
     return token === valid
   }
   const site = await open({ allow: { command: check, query: check } })
-  const page = site.client({ token: () => valid })
+  const page = site.client({ token: () => valid, userOf: () => 'ann' })
   expect(await site.settle(page.apply(VISIT))).toBe(1)
   valid = 'second'
   expect(await site.settle(page.apply(VISIT))).toBe(2)

@@ -1,15 +1,15 @@
 // @module-tag search
 // A command never changes its user. Many pages of Ann make the same calls, and Bob logs in on another one in each turn.
-// So his token meets each call at every point where it waits.
+// So his token or cookie meets each call at every point where it waits.
 import { interval, lastValueFrom, map, take } from 'rxjs'
 import { expect } from 'vitest'
 import { combine, defineMachine, Overloaded } from 'rxraft'
-import { tokenOf } from 'rxraft/client/websocket'
+import type { Caller } from 'rxraft/client/websocket'
 import { coordinate, coordination } from 'rxraft/coordination'
 import { propose } from 'rxraft/operators'
 import { seeded } from '../../../../extensions/testing/seeded.ts'
 import { itSampled } from '../../../support/releaseTier.ts'
-import { TOKENS, userIn } from './jwt.ts'
+import { credentialOf, TOKENS, userIn } from './jwt.ts'
 import { PATHS, VirtualSite } from './virtualSite.ts'
 import { FIRST_SEED } from '../../../support/searches.ts'
 
@@ -28,38 +28,39 @@ const machine = combine({ app, ...coordination }, { main: 'app' })
 const PAGES = 20
 const TURN_MS = 20
 
-/** What the calls of Ann meet. Those without `keepsLink` can end in an ordinary reconnect. */
-const WAITS = {
-  'the first connection and a session': { keepsLink: false },
-  'a rate limit': { keepsLink: true },
-  'an expired token': { keepsLink: true },
-  'an outage': { keepsLink: false },
-  'a lost answer': { keepsLink: false },
-}
+/** What the calls of Ann meet. */
+const WAITS = [
+  'the first connection and a session',
+  'a rate limit',
+  'an expired token',
+  'an outage',
+  'a lost answer',
+] as const
+
+/** `named`: the check of the server names the user. */
+const LOGINS = ['JWTs', 'opaque tokens', 'cookies', 'named tokens', 'named cookies'] as const
 
 const CASES = (['node', 'handle'] as const)
   .flatMap((host) =>
-    (Object.keys(WAITS) as (keyof typeof WAITS)[]).flatMap((wait) =>
-      (['JWT', 'opaque'] as const).flatMap((kind) =>
-        ['with', 'without'].map((call) => ({ host, wait, kind, call })),
-      ),
+    WAITS.flatMap((wait) =>
+      LOGINS.flatMap((kind) => ['with', 'without'].map((call) => ({ host, wait, kind, call }))),
     ),
   )
-  // Nobody can tell the users of opaque tokens apart at an ordinary reconnect.
-  .filter(({ wait, kind, call }) => kind === 'JWT' || call === 'with' || WAITS[wait].keepsLink)
   .map((one, i) => ({ ...one, seed: 100 * FIRST_SEED + i }))
 
-itSampled(CASES, 11)(
-  'no command of Ann runs as Bob after $wait, with $kind tokens, $call reconnect(), on a $host',
+itSampled(CASES, 17)(
+  'no command of Ann runs as Bob after $wait, with $kind, $call reconnect(), on a $host',
   async ({ host, wait, kind, call, seed }) => {
     const random = seeded(seed)
+    const issue = kind === 'JWTs' ? TOKENS.JWT : TOKENS.opaque
     const pause = (ms: number) => new Promise<void>((resolve) => site.clock.after(ms, resolve))
     const ended = new Set<string | undefined>()
     const leaks: string[] = []
     let isLimited = false
     let isDown = false
 
-    async function check(value: unknown, { token }: { token: string | undefined }) {
+    async function check(value: unknown, { request }: Caller) {
+      const token = credentialOf(request!)
       await pause(30 * random())
       if (ended.has(token)) return 'log in first'
       if (isLimited && random() < 0.5) return new Overloaded('slow down')
@@ -79,7 +80,9 @@ itSampled(CASES, 11)(
         async checkRequest(request) {
           await pause(20)
           if (isDown) throw new Error('the database is down')
-          return ended.has(tokenOf(request)) ? 'log in first' : undefined
+          const token = credentialOf(request)
+          if (ended.has(token)) return 'log in first'
+          return kind.startsWith('named') ? { user: userIn(token)! } : undefined
         },
         allow: { command: check, query: () => true, watch: () => true },
       },
@@ -89,7 +92,7 @@ itSampled(CASES, 11)(
     const scheduler = site.clock
 
     const pages = Array.from({ length: PAGES }, (_, number) => {
-      const storage = { token: TOKENS[kind]('ann'), reads: 0 }
+      const storage = { token: issue('ann'), reads: 0 }
       // Half of the functions are slow, and read the storage last. No client knows the user before its first token.
       const isSlow = (number + seed) % 2 === 0
       const token = () => {
@@ -97,7 +100,10 @@ itSampled(CASES, 11)(
         const early = storage.reads++ < 1 ? storage.token : undefined
         return pause(30).then(() => early ?? storage.token)
       }
-      const client = site.client({ token, maxInFlight: 2, backoff: [40, 80] })
+      const options = { maxInFlight: 2, backoff: [40, 80] } as const
+      const client = kind.endsWith('cookies')
+        ? site.client(options, undefined, () => `id=${storage.token}`)
+        : site.client({ token, ...options })
       const save = (author: string) => client.apply({ type: 'save', author })
       return { client, storage, save, jobs: coordinate(client, { scheduler }) }
     })
@@ -109,8 +115,7 @@ itSampled(CASES, 11)(
     if (wait === 'an outage') [isDown] = [true, cut()]
     if (wait === 'a lost answer') scheduler.after(50, cut)
     if (wait === 'an expired token')
-      for (const { storage } of pages)
-        [, storage.token] = [ended.add(storage.token), TOKENS[kind]('ann')]
+      for (const { storage } of pages) [, storage.token] = [ended.add(storage.token), issue('ann')]
     scheduler.after((PAGES / 2) * TURN_MS, () => (isDown = false))
 
     const drafts$ = interval(2 * TURN_MS, scheduler).pipe(
@@ -132,7 +137,7 @@ itSampled(CASES, 11)(
     for (const { client, storage } of pages) {
       // A logout need not end the token at once.
       if (random() < 0.7) ended.add(storage.token)
-      storage.token = TOKENS[kind]('bob')
+      storage.token = issue('bob')
       if (call === 'with') client.reconnect()
       await site.pass(TURN_MS)
     }

@@ -22,7 +22,7 @@ const NO_PROOF = 'rejected, with advice'
 
 function endOf(error: unknown): string {
   const { code, kind = code, message } = error as { code: string; kind?: string; message: string }
-  return kind === 'rejected' && message.includes('`userOf`') ? NO_PROOF : kind
+  return kind === 'rejected' && message.includes('userOf') ? NO_PROOF : kind
 }
 
 async function open(first: string | undefined, options: Partial<ConnectOptions> = {}) {
@@ -94,16 +94,62 @@ const CHANGES: [string, string | undefined, string | undefined, unknown, string,
     'Åsa?>',
     'Åsa?>',
   ],
-  ['a JWT without a subject', jwt({ exp: 1 }), jwt({ exp: 2 }), undefined, NO_PROOF, 'guest'],
-  ['an opaque token', 'ann-1', 'bob-1', undefined, NO_PROOF, 'bob'],
-  ['an opaque token after a JWT', ann, 'bob-1', undefined, NO_PROOF, 'bob'],
-  ['a first token', undefined, ann, undefined, NO_PROOF, 'ann'],
+  [
+    'a JWT without a subject',
+    jwt({ exp: 1 }),
+    jwt({ exp: 2 }),
+    undefined,
+    NO_PROOF,
+    'login-changed',
+  ],
+  [
+    'a JWT with another claim',
+    jwt({ sub: 'ann', org: 1 }),
+    jwt({ sub: 'ann', org: 2 }),
+    undefined,
+    NO_PROOF,
+    'login-changed',
+  ],
+  [
+    'a JWT with its user in another claim',
+    jwt({ id: 7, iat: 1 }),
+    jwt({ id: 7, iat: 2 }),
+    undefined,
+    'guest',
+    'guest',
+  ],
+  [
+    'a JWT with a long number as its user',
+    jwt('{"id":9007199254740992}'),
+    jwt('{"id":9007199254740993}'),
+    undefined,
+    NO_PROOF,
+    'login-changed',
+  ],
+  [
+    'a JWT that has only its id',
+    jwt({ iss: 'shop', jti: 1 }),
+    jwt({ iss: 'shop', jti: 2 }),
+    undefined,
+    NO_PROOF,
+    'login-changed',
+  ],
+  ['an opaque token', 'ann-1', 'bob-1', undefined, NO_PROOF, 'login-changed'],
+  ['an opaque token after a JWT', ann, 'bob-1', undefined, NO_PROOF, 'login-changed'],
+  ['a first token', undefined, ann, undefined, NO_PROOF, 'login-changed'],
   ['no token', ann, undefined, undefined, 'rejected', 'login-changed'],
   ['a token of the same userOf', 'ann-1', 'ann-2', byName, 'ann', 'ann'],
   ['a token of the same number', 'ann-1', 'ann-2', () => 0, 'ann', 'ann'],
   ['a token of another userOf', 'ann-1', 'bob-1', byName, 'rejected', 'login-changed'],
-  ['a userOf that gives nothing', ann, TOKENS.JWT('ann'), () => '', NO_PROOF, 'ann'],
-  ['a userOf that throws', 'ann-1', 'ann-2', () => JSON.parse('') as string, NO_PROOF, 'ann'],
+  ['a userOf that gives nothing', ann, TOKENS.JWT('ann'), () => '', 'ann', 'ann'],
+  [
+    'a userOf that throws',
+    'ann-1',
+    'ann-2',
+    () => JSON.parse('') as string,
+    NO_PROOF,
+    'login-changed',
+  ],
   [
     'a userOf that gives a promise',
     'ann-1',

@@ -107,6 +107,8 @@ export class VirtualSite {
       readonly log?: false
       /** Whether clients reach each node through the handle of a thread. */
       readonly hasHandles?: boolean
+      /** That of another release. */
+      readonly serve?: typeof serveWebSockets
     },
   ) {
     this.#random = seeded(seed)
@@ -134,7 +136,7 @@ export class VirtualSite {
   }
 
   start(id: string): void {
-    const { hasHandles, ...limits } = this.limits
+    const { hasHandles, serve = serveWebSockets, ...limits } = this.limits
     const node = raft({
       id,
       members: IDS,
@@ -159,7 +161,7 @@ export class VirtualSite {
     const served = hasHandles ? (handleOf(node).node as unknown as typeof node) : node
     const { watch } = serveCoordination(served)
     const options = { cluster: 'shop', server: http, WebSocketServer, watch, scheduler: this.clock }
-    const serving = serveWebSockets(served, {
+    const serving = serve(served, {
       allow: ALLOW_ALL,
       ...options,
       ...this.options,
@@ -179,11 +181,18 @@ export class VirtualSite {
     this.running.delete(id)
   }
 
-  readonly client = (options: Partial<ConnectOptions> = {}, connectTo = connect) => {
+  readonly client = (
+    options: Partial<ConnectOptions> = {},
+    connectTo = connect,
+    cookie = (): string => '',
+  ) => {
     const dial = (url: string) => this.#dial(new URL(url).hostname)
     class Socket extends WebSocket {
       constructor(url: string, protocols: string[]) {
-        super(url, protocols, { createConnection: () => dial(url) as never })
+        super(url, protocols, {
+          createConnection: () => dial(url) as never,
+          headers: cookie() ? { cookie: cookie() } : {},
+        })
       }
     }
     const client = connectTo({
