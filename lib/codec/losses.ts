@@ -43,6 +43,9 @@ export function lossOf(value: object): Loss | undefined {
   return { key, what: isContainer ? 'an extra field' : 'a field that is not enumerable' }
 }
 
+/** What each object of its class loses. A result may hide other fields on purpose. */
+export const lossOfClass = (value: object): Loss | undefined => classOf(prototypeOf(value)).loss
+
 /** What a handler could tell from its copy, although no field is lost. */
 export function changeOf(value: object): Loss | undefined {
   if (util?.types.isProxy(value)) return { what: 'a proxy' }

@@ -6,7 +6,7 @@ import { EXT, FORM, MAX_DEPTH, MAX_HOLES, type Purpose, type RequestForm } from 
 import { BEFORE_MAP, listHead, mapHead, tag, u32 } from './heads.ts'
 import { objectLeaf, primitiveLeaf, roughBytes, UNFIT } from './leaves.ts'
 import { keepsAllData } from './level.ts'
-import { changeOf, hasJson, lossOf } from './losses.ts'
+import { changeOf, hasJson, lossOf, lossOfClass } from './losses.ts'
 import { checkMemory, limit, ownMemory, tooLarge } from './memory.ts'
 import { offsetOf, pack, Raw, type Append, type Place } from './msgpackr.ts'
 import { lost, notReplicable, tooDeep, type OpenContainer } from './openContainer.ts'
@@ -203,6 +203,8 @@ export class Writer {
     const keys = Object.keys(value)
     const isState = this.purpose === 'state'
     if (!isState && (keys.length === 0 || isInstance(value, String))) this.#checkFields(value)
+    const loss = this.purpose === 'message' ? lossOfClass(value) : undefined
+    if (loss !== undefined) throw lost(this.name, this.#open, loss)
     this.#begin(value, keys, !isState, value)
     if (isState) this.#putRecord(value, keys)
     else this.#raw(mapHead(keys.length))

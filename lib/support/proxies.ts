@@ -24,6 +24,20 @@ export function isOwnPage(origin: string, headers: HttpHeaders): boolean {
   return hosts.some((host) => page.host === host.replace(port, ''))
 }
 
+/** Host of `HOST:PORT`, in lower case and without brackets. */
+export const hostNameOf = (host: string): string =>
+  host
+    .toLowerCase()
+    .replace(/:\d*$/, '')
+    .replace(/^\[|\]$/g, '')
+    .replace(/\.$/, '')
+
+/** IP addresses, names without a dot, and ends of names that cannot be registered on the Internet. */
+const PRIVATE = /^\d+(\.\d+){3}$|:|^[^.]*$|\.(localhost|local|internal|lan)$|(^|\.)home\.arpa$/
+
+/** Whether no stranger can have let this name lead here (DNS rebinding). */
+export const isPrivateName = (name: string): boolean => PRIVATE.test(name)
+
 /** What a server believes of its proxies. */
 export interface Proxies {
   /** Whether the request comes from a proxy that `trustProxy` names. */

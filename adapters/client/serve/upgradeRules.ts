@@ -1,6 +1,12 @@
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import type { TLSSocket } from 'node:tls'
-import { isOwnPage, listIn, type Proxies } from '../../../lib/support/proxies.ts'
+import {
+  hostNameOf,
+  isOwnPage,
+  isPrivateName,
+  listIn,
+  type Proxies,
+} from '../../../lib/support/proxies.ts'
 import { isLoopback } from '../../net/address.ts'
 import { quote } from '../../net/failure.ts'
 import { ClientRefusal } from './clientRefusal.ts'
@@ -19,6 +25,12 @@ export interface UpgradeRules {
 export function checkUpgrade(request: IncomingMessage, rules: UpgradeRules): void {
   const { headers, socket } = request
   if (!isOriginAllowed(headers, rules.origins)) throw foreignPage(headers.origin!)
+  if (!rules.isTrusted && !rules.isGuarded && mayBeRebound(headers, rules.origins))
+    throw withRemedy(
+      'origin',
+      `pages of ${quote(headers.origin!)} must not connect without a login`,
+      'if that site is yours, add it to `origins`',
+    )
   if (rules.isTrusted || isLoopback({ host: socket.remoteAddress ?? '', port: 0 })) return
   if (rules.proxies.isNamed(request)) {
     const [scheme] = listIn(headers['x-forwarded-proto'])
@@ -36,6 +48,13 @@ export function checkUpgrade(request: IncomingMessage, rules: UpgradeRules): voi
   if (!rules.isGuarded)
     throw insecure('a secret or a login', 'give the server `checkRequest` or `secret`')
 }
+
+/** A stranger's name can lead to this machine, and its pages then pass as this server's. A page cannot forge a proxy's header. */
+const mayBeRebound = (headers: IncomingHttpHeaders, origins: readonly string[]): boolean =>
+  headers.origin !== undefined &&
+  !origins.includes(headers.origin) &&
+  !isPrivateName(hostNameOf(headers.host ?? '')) &&
+  !['x-forwarded-for', 'x-forwarded-host', 'forwarded'].some((name) => name in headers)
 
 const foreignPage = (origin: string): ClientRefusal =>
   withRemedy(

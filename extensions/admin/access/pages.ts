@@ -1,6 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http'
-import { isIP } from 'node:net'
-import { isOwnPage } from 'rxraft/internal'
+import { hostNameOf, isOwnPage, isPrivateName } from 'rxraft/internal'
 
 /** Which web pages may send requests. */
 export interface PageRules {
@@ -37,7 +36,7 @@ export function pageFault({ headers, isNear }: PageRequest, rules: PageRules): s
   if (origin !== undefined && !isOwnPage(origin, headers)) {
     return `it comes from a page of ${JSON.stringify(origin.slice(0, 80))}`
   }
-  if (host === '' || isKnown(nameOf(host), rules.isOwnName) || site === 'none') return undefined
+  if (host === '' || isKnown(hostNameOf(host), rules.isOwnName) || site === 'none') return undefined
   const isForwarded = headers['x-forwarded-for'] !== undefined || headers.forwarded !== undefined
   // Refuse unknown host names. An attacker can let a name of theirs lead here (DNS rebinding), and
   // then their page counts as one of this server.
@@ -46,20 +45,9 @@ export function pageFault({ headers, isNear }: PageRequest, rules: PageRules): s
     : `it asks for ${JSON.stringify(host.slice(0, 80))}, which is not a name of this server`
 }
 
-/** Host of `HOST:PORT`, in lower case and without brackets. */
-const nameOf = (host: string): string =>
-  host
-    .toLowerCase()
-    .replace(/:\d*$/, '')
-    .replace(/^\[|\]$/g, '')
-    .replace(/\.$/, '')
-
-/** Ends of names that cannot be registered on the Internet. */
-const PRIVATE = /(^|\.)(localhost|local|internal|lan|home\.arpa)$/
-
 /** Whether only this machine, its network or its operator can have set up the name. */
 const isKnown = (name: string, isOwnName: PageRules['isOwnName']): boolean =>
-  isIP(name) !== 0 || !name.includes('.') || PRIVATE.test(name) || isOwnName(name)
+  isPrivateName(name) || isOwnName(name)
 
 /** Browsers always send `accept-language`, and pages cannot prevent it. */
 const isOfProgram = (headers: IncomingHttpHeaders): boolean =>

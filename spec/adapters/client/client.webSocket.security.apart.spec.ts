@@ -121,6 +121,22 @@ describe('a page', () => {
     await refused.toThrow('pages of "http://evil.example" must not connect')
   })
 
+  it.each([
+    ['a public name', 'evil.example', {}, {}, 'add it to `origins`'],
+    ['a name in `origins`', 'shop.example', { origins: ['http://shop.example'] }, {}, 'counted'],
+    ['a name with a login', 'shop.example', { checkRequest: () => undefined }, {}, 'counted'],
+    ['a name of a proxy', 'shop.example', {}, { 'x-forwarded-for': '127.0.0.1' }, 'counted'],
+    ['a private name', 'shop.localhost', {}, {}, 'counted'],
+  ])('a page reaches this machine under %s', async (_, host, options, more, words) => {
+    class Rebound extends WebSocket {
+      constructor(url: string, protocols: string[]) {
+        super(url, protocols, { origin: `http://${host}`, headers: { host, ...more } })
+      }
+    }
+    const client = (await TestCluster.open('a', options)).client({ WebSocket: Rebound })
+    expect(await client.apply(2).catch(String)).toContain(words)
+  })
+
   it('a page of an origin in the option `origins` is accepted', async () => {
     const sites = await TestCluster.open('a', { origins: ['https://page.example'] })
     const client = sites.client({ WebSocket: onPageOf('https://page.example') })

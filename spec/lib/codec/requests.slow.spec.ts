@@ -18,8 +18,12 @@ const keep = (n: number, command: { value: unknown }) => [n, look(n, command)] a
 
 const machine = defineMachine({
   initial: 0,
-  commands: { look: keep, checked: { schema: z.object({ value: z.any() }), apply: keep } },
-  queries: { look },
+  commands: {
+    money: (n) => [n, [new Money()]],
+    look: keep,
+    checked: { schema: z.object({ value: z.any() }), apply: keep },
+  },
+  queries: { look, money: () => [new Money()] },
 })
 
 class Dto {
@@ -163,4 +167,10 @@ it.each(['node', 'thread'])('the query of follow is plain data on a %s', async (
     (targets[where] as NodeOf<typeof machine>).follow({ query: { type: 'look', value } })
   expect(() => follow(new Money())).toThrow('query.value.#cents')
   expect(await firstValueFrom(follow(new Price()))).toMatchObject({ state: ["'500'", '500'] })
+})
+
+it('a client gets no result whose class keeps data from the codec', async () => {
+  const client = targets['client']!
+  await expect(client.read({ type: 'money' })).rejects.toThrow('answer[0].#cents')
+  await expect(client.apply({ type: 'money' })).rejects.toMatchObject({ name: 'ResultLost' })
 })
