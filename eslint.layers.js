@@ -54,7 +54,11 @@ const CLIENT_VALUES = [
   ...['./lib/protocol/support/sequenceMap.ts', './lib/protocol/requests/sessionWindow.ts'],
   './lib/protocol/requests/floors.ts',
   ...['./lib/support/attempt.ts', './lib/support/linkDelay.ts', './lib/support/relayed.ts'],
-  ...['./lib/support/callLogin.ts', './lib/boundary/thread.ts'],
+  ...[
+    './lib/support/callLogin.ts',
+    './lib/boundary/thread.ts',
+    './lib/protocol/support/withoutValues.ts',
+  ],
   ...['./lib/support/deadlines.ts', './lib/support/monotonic.ts', './lib/support/onlyReads.ts'],
   ...['./lib/support/endsEarly.ts', './lib/support/asyncContext.ts'],
   ...['./lib/support/printable.ts', './lib/support/proxies.ts', './lib/support/clientMemory.ts'],

@@ -1,6 +1,6 @@
 // What a machine asks of commands before they enter the log. A replay never looks at it.
 
-import { quotable } from '../protocol/errors.ts'
+import { quotable } from '../protocol/support/withoutValues.ts'
 import type { Awaitable } from '../types/durableMachine.ts'
 
 /** The conditions of one type of command. */

@@ -5,7 +5,7 @@ export interface Route {
   readonly since: number
 }
 
-import { quotable } from '../../lib/protocol/errors.ts'
+import { quotable } from '../../lib/protocol/support/withoutValues.ts'
 /** Returns a function that takes the name off a command or query. */
 export const unwrapperFor = (
   name: string,

@@ -1,4 +1,4 @@
-import { describeThrown } from '../../lib/protocol/errors.ts'
+import { describeThrown } from '../../lib/protocol/support/withoutValues.ts'
 import type { Step } from '../../lib/protocol/turn.ts'
 import type { Applied } from '../../lib/types/node.ts'
 

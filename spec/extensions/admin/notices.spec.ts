@@ -91,7 +91,7 @@ it('only the log of the application gets what `apply` threw', async () => {
   await expect(node.apply(1)).rejects.toThrow(SECRET)
   inbound$.next({ ...notice('upgrade-refused'), message: SECRET, cause: SECRET })
   await node.ready()
-  expect(logged.filter(({ message }) => message.includes(SECRET))).toHaveLength(2)
+  expect(logged.filter(({ cause }) => String(cause).includes(SECRET))).toHaveLength(2)
   const { input: trace } = await readUntil(tracing, /"step".*upgrade-refused.*\n/)
   for (const seen of [await onDashboard(url), await debugLog(), trace]) {
     expect(JSON.stringify(seen)).toContain('`apply` threw an error')
