@@ -46,13 +46,13 @@ export class Run<T> {
 
   #follow(work: Work<T>): void {
     const error = (error: unknown): void => this.#end()?.error(error)
-    const stream$ = streamOf(work)
-    if (stream$ === undefined) {
+    const stream = streamOf(work)
+    if (stream === undefined) {
       if (!isThenable(work)) return this.#end()?.resolve(work as T)
       this.#promise = Promise.resolve(work as PromiseLike<T>)
       return void this.#promise.then((value) => this.#end()?.resolve(value), error)
     }
-    this.#subscription = stream$.subscribe({
+    this.#subscription = stream.subscribe({
       next: (value) => this.#observer?.next(value),
       error,
       complete: () => this.#end()?.complete(),
