@@ -1,3 +1,6 @@
+import { mkdtempSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { filter, firstValueFrom, lastValueFrom, Subscription } from 'rxjs'
 import { memory } from 'rxraft/storage/memory'
 import { network } from 'rxraft/transport/memory'
@@ -9,6 +12,7 @@ import { ALL, traces, yes } from '../adapters/client/allowRig.ts'
 import { counter, Wire } from '../adapters/client/harness.ts'
 import * as today from '../../tools/rig/library.ts'
 import { ALLOW_ALL } from '../support/allowAll.ts'
+import { removeDirectory } from '../support/removeDirectory.ts'
 
 function clientOf({ connect }: Library, servers: readonly string[]) {
   const client = connect({
@@ -22,7 +26,7 @@ function clientOf({ connect }: Library, servers: readonly string[]) {
 }
 
 /** Three servers of 0.9, each of which can be replaced by one of today. */
-async function clusterOf(machineOf: (library: Library) => object = () => counter) {
+async function clusterOf(machineOf: (library: Library, id: string) => object = () => counter) {
   const old = await libraryOf()
   const members = [...'abc']
   const ports = await freePorts(3)
@@ -34,7 +38,7 @@ async function clusterOf(machineOf: (library: Library) => object = () => counter
   function start(i: number, library: Library, options = {}) {
     running[i]!.unsubscribe()
     const id = members[i]!
-    const machine = machineOf(library) as typeof counter
+    const machine = machineOf(library, id) as typeof counter
     const node = library.raft({
       ...{ id, members, machine, storage: storages[i]!, transport: net.join(id) },
       heartbeat: 20,
@@ -154,4 +158,21 @@ it('a Buffer gives the same state beside servers of 0.9, and keeps its class fro
   await eventually(() => nodes[2]!.promises.seal(8).then(yes, () => false))
   await send()
   expect(await states()).toEqual(nodes.map(() => [asIn09, asIn09, 'Buffer refused']))
+})
+
+it('a database gets a Buffer as servers of 0.9 do, until level 8', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'rxraft-'))
+  onTestFinished(() => removeDirectory(directory))
+  const { addresses, nodes, upgrade } = await clusterOf(({ sqlite }, id) =>
+    sqlite(join(directory, `${id}.db`), {
+      apply: (_, bytes: Uint8Array) => bytes.constructor.name,
+    }),
+  )
+  const { client } = clientOf(today, addresses)
+  const send = () => client.apply(Buffer.of(7) as never)
+  await upgrade(0, {})
+  expect(await nodes[0]!.apply(Buffer.of(7) as never)).toBe('Uint8Array')
+  for (const i of [1, 2]) await upgrade(i, {})
+  await eventually(() => nodes[2]!.promises.seal(8).then(yes, () => false))
+  expect(await send()).toBe('Buffer')
 })

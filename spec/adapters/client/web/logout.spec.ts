@@ -49,7 +49,7 @@ async function open(checkMs: number) {
   const follow = (events$: Observable<{ command?: unknown; item?: unknown }>) =>
     events$.subscribe({
       next: ({ command, item }) => seen.push(String(command ?? item)),
-      error: ({ name }: Error) => seen.push(name),
+      error: (error: unknown) => seen.push((error as Error).name),
     })
   await site.pass(500)
   return { site, users, write, login, client, seen, follow }

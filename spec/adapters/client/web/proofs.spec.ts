@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest'
 import { defineMachine } from 'rxraft'
 import type { connect, ConnectOptions } from 'rxraft/client'
-import type { Caller, serveWebSockets } from 'rxraft/client/websocket'
-import { libraryOf } from '../../../../tools/rig/released.ts'
+import type { Caller } from 'rxraft/client/websocket'
+import { libraryOf, type Library } from '../../../../tools/rig/released.ts'
 import { credentialOf, jwt, TOKENS, userIn } from './jwt.ts'
 import { PATHS, VirtualSite } from './virtualSite.ts'
 
@@ -20,10 +20,10 @@ interface Credentials {
 interface Setup extends Pick<ConnectOptions, 'userOf' | 'token'> {
   readonly isNamed?: boolean
   readonly connectTo?: typeof connect
-  readonly serve?: typeof serveWebSockets
+  readonly server?: Pick<Library, 'serveWebSockets'>
 }
 
-async function open(first: Credentials, { isNamed, connectTo, serve, ...options }: Setup = {}) {
+async function open(first: Credentials, { isNamed, connectTo, server, ...options }: Setup = {}) {
   const world = { stored: first, isDown: false, ended: new Set<string | undefined>() }
   const site = await VirtualSite.open(
     PATHS['round robin'],
@@ -41,7 +41,7 @@ async function open(first: Credentials, { isNamed, connectTo, serve, ...options 
       },
     },
     1,
-    { machine, log: false, ...(serve && { serve }) },
+    { machine, log: false, ...(server && { server }) },
   )
   const token = () => world.stored.token
   const page = site.client({ token, ...options }, connectTo, () => world.stored.cookie ?? '')
@@ -184,13 +184,13 @@ describe('beside 0.9', async () => {
   it.each<[string, Setup]>([
     ['a client of 0.9', { connectTo: old.connect }],
     ['a client of 0.9 whose user is named', { connectTo: old.connect, ...named }],
-    ['a client of a server of 0.9', { serve: old.serveWebSockets }],
+    ['a client of a server of 0.9', { server: old }],
   ])('%s sends a waiting command with a renewed cookie, as before', async (_, setup) => {
     expect(await (await open(ann, setup)).acrossOutage({ cookie: 'id=ann-2' })).toBe('ann')
   })
 
   it('a client of a server of 0.9 keeps a command from another token, and from the cookie after reconnect()', async () => {
-    const setup = { serve: old.serveWebSockets }
+    const setup = { server: old }
     const withToken = await open({ token: 'ann-1' }, setup)
     expect(await withToken.acrossOutage({ token: 'bob-1' })).toEqual(changed('token'))
     const { page, acrossOutage } = await open(ann, setup)

@@ -12,6 +12,7 @@ import { serveCoordination } from 'rxraft/coordination'
 import { memory, memoryDisk } from 'rxraft/storage/memory'
 import { latency, network, type Partition } from 'rxraft/transport/memory'
 import { seeded } from '../../../../extensions/testing/seeded.ts'
+import type { Library } from '../../../../tools/rig/released.ts'
 import { handleOf } from '../../../extensions/thread/inProcess.ts'
 import { raft } from '../../../support/standIn.ts'
 import { shop } from './shop.ts'
@@ -108,7 +109,7 @@ export class VirtualSite {
       /** Whether clients reach each node through the handle of a thread. */
       readonly hasHandles?: boolean
       /** That of another release. */
-      readonly serve?: typeof serveWebSockets
+      readonly server?: Pick<Library, 'serveWebSockets'>
     },
   ) {
     this.#random = seeded(seed)
@@ -136,7 +137,7 @@ export class VirtualSite {
   }
 
   start(id: string): void {
-    const { hasHandles, serve = serveWebSockets, ...limits } = this.limits
+    const { hasHandles, server = { serveWebSockets }, ...limits } = this.limits
     const node = raft({
       id,
       members: IDS,
@@ -161,11 +162,13 @@ export class VirtualSite {
     const served = hasHandles ? (handleOf(node).node as unknown as typeof node) : node
     const { watch } = serveCoordination(served)
     const options = { cluster: 'shop', server: http, WebSocketServer, watch, scheduler: this.clock }
-    const serving = serve(served, {
-      allow: ALLOW_ALL,
-      ...options,
-      ...this.options,
-    }).subscribe()
+    const serving = server
+      .serveWebSockets(served, {
+        allow: ALLOW_ALL,
+        ...options,
+        ...this.options,
+      })
+      .subscribe()
     const connected = node.connect()
     const kill = () => [serving, connected].forEach((it) => it.unsubscribe())
     this.running.set(id, { node, http, kill })
