@@ -10,6 +10,7 @@ export const inFlags = (message: string): string =>
   message
     .replace(/ \(or `insecureTrustNetwork`[^)]*\)/, '')
     .replace('`bootstrap: false`', '--bootstrap false')
+    .replace("`bootstrap: { until: 'TIME' }`", '--bootstrap TIME')
     .replace(', or raise `maxClients`', '')
     .replaceAll('`bootstrap.until`', '--bootstrap')
     .replace('`keepFor` to Infinity', '--archive-keep forever')

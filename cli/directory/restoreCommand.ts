@@ -140,7 +140,7 @@ function nextSteps(
   }
   if (backup?.machine !== 'store') {
     return [
-      `Start one replica on ${data}, and the others on empty directories, all with \`bootstrap: false\`.`,
+      `Start one replica on ${data}, and the others on empty directories.`,
       `With raft() in place of replica(), start ${id} as the only member, and then add the others.`,
     ]
   }
@@ -149,6 +149,6 @@ function nextSteps(
     `  rxraft serve --id ${shellWord(id)} --cluster ${shellWord(cluster)} --data ${shellWord(data)} --existing \\`,
     `    --listen HOST:PORT --http HOST:PORT --member ${shellWord(`${id}=HOST:PORT,http://HOST:PORT`)}`,
     'Then start the other servers on empty directories, with --join in place of --member.',
-    'With --discover, start this server and the empty ones as usual, but with --bootstrap false.',
+    'With --discover, start this server and the empty ones as usual.',
   ]
 }

@@ -45,8 +45,9 @@ const scores = defineMachine({
 })
 
 const place = { directory: DATA, discover: DISCOVER, listen: LISTEN, secret: SECRET }
+const bootstrap = { until: process.env.BOOTSTRAP_UNTIL }
 const machine = combine({ scores, expiring, broadcasts })
-const node = await replica({ machine, ...place, handleSignals: true, pureQueries: true })
+const node = await replica({ machine, ...place, bootstrap, handleSignals: true, pureQueries: true })
 const parts = partsOf(node, machine)
 node.role$.subscribe({ error: () => process.exit(1) })
 

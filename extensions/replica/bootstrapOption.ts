@@ -9,7 +9,7 @@ type Options = Pick<ReplicaOptions<never, never, never>, 'bootstrap' | 'voters' 
 
 /** What the option `bootstrap` allows a replica that starts now. Throws `ConfigError`. */
 export function bootstrapOf(options: Options): Pick<Settings, 'bootstrap' | 'bootstrapUntil'> {
-  const { discover, voters = 3, bootstrap = voters } = options
+  const { discover, voters = 3, bootstrap = { until: undefined } } = options
   if (bootstrap === false) return { bootstrap }
   if (Object.keys(Object(bootstrap) as object).join() !== 'until') {
     checkCount('bootstrap', bootstrap as number, MAX_ADDRESSES, ', { until: DATE }, or false')

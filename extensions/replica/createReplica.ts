@@ -32,7 +32,6 @@ import { leavingOnSignal } from './leave.ts'
 import { loop, type World } from './loop.ts'
 import type { ReplicaNode } from './node.ts'
 import {
-  aloneNotices,
   bootstrapNotices,
   crowdNotices,
   isMisleading,
@@ -74,7 +73,6 @@ export function createReplica<S, C, R, Q, A>(
       waitingNotices(waiting$, state$, node.scheduler),
       bootstrapNotices(state$, world.saved, world.directory),
       crowdNotices(state$),
-      aloneNotices(state$),
       (world.companion?.(state$, replica, () => isLeaving) ?? EMPTY).pipe(
         tap((output) => output.type !== 'notice' && send(output)),
         filter((output) => output.type === 'notice'),

@@ -113,20 +113,6 @@ export const crowdNotices = (state$: Observable<ReplicaState>): Observable<Notic
     ),
   )
 
-/** Warns once if the options were meant for a cluster, as when the variable for `discover` is missing. */
-export const aloneNotices = (state$: Observable<ReplicaState>): Observable<Notice> =>
-  state$.pipe(
-    take(1),
-    filter(({ settings }) => settings.isAlone && settings.clusterOptions.length > 0),
-    map(({ settings }) => {
-      const given = settings.clusterOptions.map((option) => `\`${option}\``).join(' and ')
-      return notice(
-        'discover-missing',
-        `this replica has ${given} but no \`discover\`, so it looks for no others and shares no data with them. Set \`discover\`, or for a single server leave out ${given}`,
-      )
-    }),
-  )
-
 export function changeNotices({
   voters = [],
   learners = [],

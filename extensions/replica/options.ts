@@ -35,7 +35,7 @@ export interface ReplicaOptions<S, C, R, Q = never, A = never> extends Omit<
   readonly directory: string
   /**
    * Where the replicas are. See docs/guide/replicas.md#find-the-others. Default: nowhere, so this is a cluster of
-   * one, without a port.
+   * one, which refuses the options for peers.
    */
   readonly discover?: Discover | undefined
   /**
@@ -49,8 +49,8 @@ export interface ReplicaOptions<S, C, R, Q = never, A = never> extends Omit<
    */
   readonly voters?: number | undefined
   /**
-   * When empty replicas may begin a new cluster. `{ until }`: if they start before this date; with `discover`, never if
-   * it is `undefined`. `false`: never. A number: whenever so many meet; 1 needs a fixed list in `discover`. Default: `voters`.
+   * When empty replicas may begin a new cluster. `{ until }`: if they start before this date. `false`: never. A number:
+   * whenever so many meet; 1 needs a fixed list in `discover`. Default: never with `discover`, and always without it.
    */
   readonly bootstrap?: { readonly until: Date | string | undefined } | number | false | undefined
   /**

@@ -3,18 +3,19 @@ import { ConfigError, type NodeId, type WithTypes } from 'rxraft'
 import { bootstrapOf } from './bootstrapOption.ts'
 import { checkCount, checkNames, MAX_VOTERS } from './checks.ts'
 import { claim } from './directory.ts'
+import { checkLoneOptions } from './loneOptions.ts'
 import { createNetwork } from './network.ts'
 import type { ReplicaFor, ReplicaNode } from './node.ts'
 import type { DurableReplicaOptions, ReplicaOptions } from './options.ts'
 import { checkSameHost } from './sameHost/checks.ts'
 import { startOnSameHost } from './sameHost/start.ts'
-import { checkAssembly, fileOptionsOf, idFor, logOf, mayHeal, startOrHeal } from './start.ts'
+import { checkAssembly, fileOptionsOf, idFor, isAlone, logOf, mayHeal, startOrHeal } from './start.ts'
 
 /**
  * Starts one of several equal processes, which form a cluster and keep it whole.
  *
  * ```ts
- * const node = await replica({ machine, directory: '/data', discover: 'app-peers:7001', secret, handleSignals: true })
+ * const node = await replica({ machine, directory: '/data', discover: 'app-peers:7001', secret, bootstrap: { until } })
  * await node.ready()
  * ```
  *
@@ -63,6 +64,7 @@ function checkOwnOptions<S, C, R, Q, A>(options: ReplicaOptions<S, C, R, Q, A>):
   bootstrapOf(options)
   if (typeof sameHost !== 'boolean') throw new ConfigError('sameHost', sameHost, 'true or false')
   if (typeof name !== 'string') throw new ConfigError('name', name, "a text, such as 'web'")
+  if (isAlone(options)) checkLoneOptions(options)
 }
 
 /** The application may change its working directory later. The storage refuses what is no path. */

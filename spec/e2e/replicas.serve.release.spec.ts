@@ -44,7 +44,7 @@ test('servers with --discover say why they wait, form a cluster, and keep it who
     ),
   ])
   onTestFinished(() => dns.close())
-  const args = ['--discover', name, '--voters', '3', '--dns-server', dns.address]
+  const args = ['--discover', name, '--bootstrap', '3', '--dns-server', dns.address]
   const start = (id: string): Server => servers.start(id, { founders: [], args })
 
   const a = start('a')

@@ -14,6 +14,7 @@ export interface Settings {
 
 const { release, port, ...place } = JSON.parse(process.argv[2]!) as Settings
 const node = await replica({
+  bootstrap: { until: '2999-01-01' },
   ...place,
   machine: { first, renamed }[release],
   electionTimeout: [1_000, 1_500],

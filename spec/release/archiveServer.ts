@@ -8,6 +8,7 @@ type Place = Pick<ReplicaOptions<never, never, never>, 'directory' | 'discover' 
 
 const { publicKey, ...place } = JSON.parse(process.argv[2]!) as Place & { publicKey?: string }
 const node = await replica({
+  bootstrap: { until: '2999-01-01' },
   ...place,
   machine: shop,
   secret: 'a secret that only these specs use',

@@ -44,6 +44,7 @@ const inDatabase = () =>
 
 const orders = (kind === 'table' ? inTable : inDatabase()) as typeof inTable
 const node = await replica({
+  bootstrap: { until: '2999-01-01' },
   ...place,
   file: { segmentSize: 1 << 18 },
   machine: combine({ orders, ...coordination }, { main: 'orders' }),

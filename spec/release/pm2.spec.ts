@@ -21,6 +21,7 @@ const replicaProgram = (ports: readonly number[]): string => `
     directory: './data/' + instance,
     listen: discover[instance],
     discover,
+    bootstrap: { until: '2999-01-01' },
     handleSignals: true,
   })
   await node.ready()

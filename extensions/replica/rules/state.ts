@@ -12,8 +12,6 @@ export interface Settings {
   readonly isAlone: boolean
   /** The replicas are processes that share a directory. */
   readonly isSameHost: boolean
-  /** The given options that only replicas with `discover` need. */
-  readonly clusterOptions: readonly string[]
   /** This replica's address, if its options name one. */
   readonly address: string | undefined
   /** Turns this replica's address into the text for the log. */

@@ -36,6 +36,8 @@ export interface Waiting {
 export const QUORUM_MS = 5_000
 
 const NOTHING = 'This ends by itself'
+const FIRST_START =
+  "`bootstrap: { until: 'TIME' }`, with a fixed time about an hour ahead, written like 2026-05-04T15:00Z"
 const CHECK_DISKS = 'Check that each replica has its own `directory`, with its volume mounted'
 
 const waiting = (code: Waiting['code'], message: string, remedy: string): Waiting => ({
@@ -132,18 +134,15 @@ function forBootstrap(state: ReplicaState): Waiting {
 
 function forbidden(state: ReplicaState): Waiting {
   const { bootstrapUntil } = state.settings
-  const [cause, remedy] =
+  const cause =
     bootstrapUntil === undefined
-      ? ['`bootstrap` is false', 'leave out `bootstrap`']
-      : [
-          `\`bootstrap.until\` (${bootstrapUntil}) allows no new one`,
-          'set `bootstrap.until` to a time about an hour ahead, and restart all replicas',
-        ]
+      ? '`bootstrap` is false'
+      : `\`bootstrap.until\` (${bootstrapUntil}) allows no new one`
   return lastResort(
     state,
     'no-cluster',
     `no replica of a cluster answers, and ${cause}`,
-    `Start a replica that has the data. ${CHECK_DISKS}. Only if the data is lost for good, restore a backup. If there never was any, ${remedy}`,
+    `Start a replica that has the data. ${CHECK_DISKS}. Only if the data is lost for good, restore a backup. If there never was any, restart all replicas with ${FIRST_START}`,
   )
 }
 

@@ -36,7 +36,7 @@ export function replicaOptions(): Option[] {
     ).argParser(parseWith(parseInteger)),
     new Option(
       '--bootstrap <date|n|false>',
-      'with --discover: empty replicas begin a new cluster only before this date, whenever so many meet, or never; default: --voters',
+      'with --discover: empty replicas begin a new cluster only before this date, whenever so many meet, or never; default: false',
     ).argParser(parseWith(parseBootstrap)),
     new Option(
       '--dns-server <ip>',

@@ -95,6 +95,7 @@ const machine = combine({ app, list, map, array, ...coordination })
 const { inThread, container, ...settings } = JSON.parse(process.argv[2]!) as Settings
 if (container !== undefined) process.constrainedMemory = () => container * 2 ** 20
 const options = {
+  bootstrap: { until: '2999-01-01' },
   ...settings,
   machine,
   electionTimeout: [3000, 4500],

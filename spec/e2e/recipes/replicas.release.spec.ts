@@ -22,6 +22,7 @@ async function replicas() {
   const launch = (i: number) =>
     folder.start(`exec node '${program}'`, {
       DATA: `data/${i}`,
+      BOOTSTRAP_UNTIL: '2999-01-01',
       DISCOVER: peers.join(','),
       LISTEN: peers[i]!,
       PORT: String(ports[i]),

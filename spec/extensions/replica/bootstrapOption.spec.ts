@@ -52,14 +52,17 @@ it.each([{}, { untill: PAST }, { until: PAST, count: 3 }, PAST, FUTURE, null])(
   (bootstrap) => expect(check(bootstrap)).toThrow('{ until: DATE }'),
 )
 
-it('an empty replica with `discover` waits if `bootstrap.until` is not set', async () => {
-  const [place] = await places(1)
-  const node = await kept(
-    replica({ ...place!, machine, voters: 1, bootstrap: { until: undefined } }),
-  )
-  const waiting = await firstValueFrom(node.waiting$.pipe(filter(Boolean)))
-  expect(waiting.message).toContain('`bootstrap.until` (not set)')
-})
+it.each([undefined, { until: undefined }])(
+  'an empty replica with `discover` and the `bootstrap` %j waits, and says what to set',
+  async (bootstrap) => {
+    const [place] = await places(1)
+    const node = await kept(replica({ ...place!, machine, voters: 1, bootstrap }))
+    const waiting = await firstValueFrom(
+      node.waiting$.pipe(filter((it) => it?.remedy.includes("`bootstrap: { until: '") === true)),
+    )
+    expect(waiting!.message).toContain('`bootstrap.until` (not set)')
+  },
+)
 
 it('with `sameHost`, a cluster begins only before `bootstrap.until`, and goes on after it', async () => {
   const options = { machine, directory: newDirectory(), sameHost: true, log: false as const }

@@ -22,16 +22,32 @@ describe('a replica without discover', () => {
     expect(await nodes[2]!.apply(1)).toBe(6)
   })
 
-  it.each<[object, string[]]>([
-    [{ secret, bootstrap: 3 }, ['has `secret` and `bootstrap` but no `discover`']],
-    [{ bootstrap: { until: undefined } }, []],
-    [{ secret: undefined, voters: 3 }, []],
-  ])('warns if its options %j are meant for a cluster', async (options, texts) => {
-    const warnings: string[] = []
-    const log = ({ code, message }: Notice) => code === 'discover-missing' && warnings.push(message)
-    const node = await kept(replica({ machine, directory: newDirectory(), log, ...options }))
-    await node.ready()
-    expect(warnings).toEqual(texts.map((text): unknown => expect.stringContaining(text)))
+  it.each([
+    { secret },
+    { secret: [undefined, secret] },
+    { tls: {} },
+    { listen: '127.0.0.1:7001' },
+    { advertise: '10.0.0.1:7001' },
+    { dnsServers: ['127.0.0.1'] },
+    { tcp: { insecureTrustNetwork: true } },
+    { voters: 3 },
+    { bootstrap: 3 },
+  ])('refuses %j, which only a cluster needs, and creates nothing', async (options) => {
+    const directory = newDirectory()
+    const starting = replica({ machine, directory, ...(options as object) })
+    await expect(starting).rejects.toThrow(
+      `\`discover: 'app-peers:7001'\`, because only a cluster needs \`${Object.keys(options)[0]}\``,
+    )
+    expect(readdirSync(directory)).toEqual([])
+  })
+
+  it.each([
+    { secret: undefined, listen: '', bootstrap: { until: undefined } },
+    { secret: ['', undefined], cluster: 'shop' },
+    { voters: 1, bootstrap: { until: '2999-01-01' } },
+  ])('serves with %j', async (options) => {
+    const node = await kept(replica({ machine, directory: newDirectory(), ...options }))
+    expect(await node.apply(1)).toBe(1)
   })
 
   it('takes a new id when its log is gone', async () => {

@@ -144,6 +144,7 @@ export class Cluster {
       directory: this.#path(String(at)),
       listen,
       discover,
+      bootstrap: { until: '2999-01-01' },
       voters: servers,
     }))
   }

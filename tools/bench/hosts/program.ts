@@ -21,6 +21,7 @@ export interface Status {
 
 const { port, ...options } = JSON.parse(process.argv[2]!) as Settings
 const node = await replica({
+  bootstrap: { until: '2999-01-01' },
   ...options,
   machine: { initial: 0, apply: (count: number, by: number) => [count + by, null] as const },
 })

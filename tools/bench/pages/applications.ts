@@ -29,7 +29,7 @@ export async function serveRxraft(server: HttpServer, settings: Settings): Promi
   })
   const options = { machine, pureQueries: true, log: false } as const
   const node = settings.replica
-    ? await replica({ ...options, ...settings.replica })
+    ? await replica({ ...options, ...settings.replica, bootstrap: { until: '2999-01-01' } })
     : raft({ storage: memory(), ...options, id: 'a' })
   if (!settings.replica) node.connect()
   await node.ready()

@@ -30,6 +30,7 @@ export async function deployment(parent: string, options: Partial<ProgramOptions
     [...pods.keys()].map((data) => ({ type: 'A', name: NAME, data })),
   )
   const same = {
+    bootstrap: { until: '2999-01-01' },
     ...options,
     discover: `${NAME}:${port}`,
     dnsServers: [dns.address],

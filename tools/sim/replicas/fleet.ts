@@ -220,7 +220,6 @@ export class Fleet {
         ...bootstrapOf({ voters, bootstrap, discover: isAlone ? undefined : [] }),
         isAlone,
         isSameHost,
-        clusterOptions: [],
         address: undefined,
         advertise: (address) => address,
       },

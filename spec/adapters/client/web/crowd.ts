@@ -21,7 +21,7 @@ export async function startServers(count: number, heap: number) {
   const servers = ports.map((port, i) => {
     const options = {
       directory: join(directory, String(i)),
-      ...(count > 1 && { discover, listen: discover[i] }),
+      ...(count > 1 && { discover, listen: discover[i], bootstrap: { until: '2999-01-01' } }),
     }
     const flags = ['--expose-gc', `--max-old-space-size=${heap}`]
     const child = startNode([...flags, program, JSON.stringify({ port, options })])

@@ -233,21 +233,14 @@ export const applications: Remedy[] = [
   },
   {
     title: 'replicas that ran alone share their data with `discover`, and one new directory',
-    advice: {
-      'notice discover-missing': 'Set `discover`',
-      'trouble each replica runs alone': 'Set `discover`, and [keep one cluster]',
-    },
+    advice: { 'trouble each replica runs alone': 'Set `discover`, and [keep one cluster]' },
     async follow() {
-      const notices: Notice[] = []
       const all = (await places(2)).map((it) => ({ ...it, machine: sum }))
       for (const options of all) {
-        const alone = await kept(
-          replica({ ...options, discover: undefined, log: (notice) => notices.push(notice) }),
-        )
+        const alone = await kept(replica({ machine: sum, directory: options.directory }))
         await alone.apply(1)
         await alone.stop()
       }
-      gotNotice(await eventually(() => notices.find(({ code }) => code === 'discover-missing')))
       const [first, second] = await Promise.all(all.map((options) => kept(replica(options))))
       await firstValueFrom(first!.waiting$.pipe(filter((it) => it?.code === 'two-clusters')))
       await second!.stop()

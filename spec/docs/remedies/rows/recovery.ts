@@ -113,7 +113,7 @@ export const recovery: Remedy[] = [
     title: 'replicas that lost two disks continue from the survivor that they name',
     advice: {
       'waiting no-quorum': 'run `rxraft recover` on a',
-      'trouble A lost quorum': 'Replicas with `bootstrap: false` join by themselves',
+      'trouble A lost quorum': 'Replicas join by themselves',
     },
     async follow() {
       const stores = await Stores.open()

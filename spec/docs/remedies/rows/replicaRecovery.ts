@@ -65,7 +65,7 @@ export const replicaRecovery: Remedy[] = [
         "replica({ machine, directory: 'look', cluster: 'look' })",
         'Give `sqlite()` a copy of its database',
       ],
-      'trouble A lost quorum': ["`cluster: 'shop-2'`", 'Replicas with `bootstrap: false` join'],
+      'trouble A lost quorum': ["`cluster: 'shop-2'`", 'Replicas join'],
     },
     async follow() {
       const all = await places(3)
@@ -91,7 +91,7 @@ export const replicaRecovery: Remedy[] = [
 
       await typed(`recover --data ${survivor} --unsafe-new-cluster shop-2 --yes`)
       const renewed = [survivor, newDirectory(), newDirectory()]
-      const [, joined] = await start(renewed, { cluster: 'shop-2', bootstrap: false })
+      const [, joined] = await start(renewed, { cluster: 'shop-2', bootstrap: undefined })
       await withVoters(joined!, 3)
       expect(await joined!.read({ type: 'sum' })).toEqual({ n: 1 })
     },

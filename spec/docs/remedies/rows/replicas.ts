@@ -170,19 +170,19 @@ const rows: Row[] = [
     },
   },
   {
-    title: 'replicas that never had data form a cluster without `bootstrap`',
-    advice: { 'waiting no-cluster': 'If there never was any, leave out `bootstrap`' },
+    title: 'replicas that never had data form a cluster with `bootstrap.until`',
+    advice: { 'waiting no-cluster': 'If there never was any, restart all replicas with `bootstrap: { until' },
     async follow(fleet) {
       const hosts = fleet.add(3, { bootstrap: false })
       await waits(fleet, hosts[0]!, 'no-cluster')
       fleet.kill(...hosts)
-      for (const host of hosts) fleet.start(host)
+      for (const host of hosts) fleet.start(host, { bootstrap: { until: '2999-01-01' } })
       await recovers(fleet)
     },
   },
   {
     title: 'replicas that start after `bootstrap.until` form a cluster with a later date',
-    advice: { 'waiting no-cluster': 'set `bootstrap.until` to a time about an hour ahead' },
+    advice: { 'waiting no-cluster': 'with a fixed time about an hour ahead' },
     async follow(fleet) {
       const hosts = fleet.add(3, { bootstrap: { until: '2020-01-01T00:00Z' } })
       await waits(fleet, hosts[0]!, 'no-cluster', '2020-01-01')
