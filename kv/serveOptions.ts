@@ -49,6 +49,7 @@ export interface ServeOptions extends SecurityOptions, LimitOptions, Tuning {
    */
   readonly isExisting?: boolean
   readonly adaptiveTimeouts?: { readonly atLeast: number }
+  readonly holdLevel?: boolean
   /** Maximum size of a value, in bytes. */
   readonly maxValueBytes: number
   /** Size of each log file, in bytes. */

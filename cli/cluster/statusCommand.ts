@@ -60,9 +60,10 @@ export function addStatusCommand(program: Command, io: Io, exit: (status: number
 /** On standard error, because scripts read the lines of standard output by their place. */
 function adviseSeal(io: Io, rules: LevelView | undefined): void {
   if (rules?.seal === undefined) return
-  const { text, level, waitsFor } = rules.seal
+  const { text, level, isAutomatic, waitsFor } = rules.seal
   const when = waitsFor.length > 0 ? 'After that upgrade, run' : 'Once you will not roll back, run'
-  io.err(`\n${printable(`${textOf(sentence(text))}\n${when}: rxraft seal --to ${level}`, '\n')}\n`)
+  const step = isAutomatic ? '' : `\n${when}: rxraft seal --to ${level}`
+  io.err(`\n${printable(`${textOf(sentence(text))}${step}`, '\n')}\n`)
 }
 
 /** Empty if no server answers. */

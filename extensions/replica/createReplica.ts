@@ -31,12 +31,7 @@ import { createCalls } from './calls.ts'
 import { leavingOnSignal } from './leave.ts'
 import { loop, type World } from './loop.ts'
 import type { ReplicaNode } from './node.ts'
-import {
-  bootstrapNotices,
-  crowdNotices,
-  isMisleading,
-  waitingNotices,
-} from './notices.ts'
+import { bootstrapNotices, crowdNotices, isMisleading, waitingNotices } from './notices.ts'
 import type { ReplicaOptions } from './options.ts'
 import { withBoundary } from './boundary.ts'
 import { isReady } from './rules/lifecycle.ts'

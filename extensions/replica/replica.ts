@@ -9,7 +9,15 @@ import type { ReplicaFor, ReplicaNode } from './node.ts'
 import type { DurableReplicaOptions, ReplicaOptions } from './options.ts'
 import { checkSameHost } from './sameHost/checks.ts'
 import { startOnSameHost } from './sameHost/start.ts'
-import { checkAssembly, fileOptionsOf, idFor, isAlone, logOf, mayHeal, startOrHeal } from './start.ts'
+import {
+  checkAssembly,
+  fileOptionsOf,
+  idFor,
+  isAlone,
+  logOf,
+  mayHeal,
+  startOrHeal,
+} from './start.ts'
 
 /**
  * Starts one of several equal processes, which form a cluster and keep it whole.

@@ -46,6 +46,7 @@ export function engineOptions(options: ServeOptions, parts?: NodeParts) {
     // The checks for reducers in development would only cost time.
     strict: false,
     codec: commandCodec(),
+    holdLevel: options.holdLevel === true,
     maxCommandBytes,
     maxAppendBytes: Math.max(maxCommandBytes, 1024 * 1024),
     ...(adaptiveTimeouts !== undefined && { adaptiveTimeouts }),

@@ -1,12 +1,12 @@
 import { ConfigError } from '../../lib/protocol/errors.ts'
 import type { ConsumeOptions, FollowOptions, ResumeOptions } from '../../lib/types/streams.ts'
+import { parseCursor } from './cursors.ts'
 
 const isIndex = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0
 
 export function checkFollow(options: FollowOptions): void {
   checkKeys('follow', options, ['after', 'includeFailed', 'query', 'signal'])
-  const { after = 0 } = options
-  if (!isIndex(after)) throw new ConfigError('after', after, 'a whole number from 0 on')
+  parseCursor(options.after ?? 0)
 }
 
 export function checkConsume(handle: unknown, options: Partial<ConsumeOptions> = {}): void {

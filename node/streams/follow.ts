@@ -19,15 +19,25 @@ import type { RunningHandler } from '../stop/runningHandler.ts'
 import { POLL_MS } from '../stop/work.ts'
 import { withFixedOption } from '../calls/reads/fixedQuery.ts'
 import { checkFollow } from './checks.ts'
+import { cursorOf, isOfThisCluster, parseCursor, type Cursor } from './cursors.ts'
 import { createFeed, isReader, isRemote } from './feed.ts'
 import { readView } from './readView.ts'
 import { LogPages, resumableAfter } from './pages.ts'
 import { reaches } from './reaches.ts'
 import { lastOf, sequence, settled, type Output, type Sequence } from './sequence.ts'
 import { canRead, isReadable, isRepairedAfter, Pace, whileRunning, type Source } from './source.ts'
-import type { Feed, FollowEvent, FollowOptions } from '../../lib/types/streams.ts'
+import type {
+  Feed,
+  FollowedCommit,
+  FollowEvent,
+  FollowOptions,
+  Reset,
+} from '../../lib/types/streams.ts'
 
 type Options = FollowOptions & { readonly query?: unknown }
+
+const INDEX_AS_CURSOR =
+  'follow() begins with a reset, because a plain index in `after` may be that of another cluster. To continue where you were, save `event.cursor` in place of `event.index`'
 
 /** Implements `node.follow`. */
 export function follow<S, C>(source: Source<C>, given: Options = {}): Feed<FollowEvent<S, C>> {
@@ -60,6 +70,7 @@ const aborted = (signal: AbortSignal | undefined): Observable<unknown> =>
 class LogFollower<S, C> {
   readonly #pace: Pace
   readonly #pages: LogPages<C>
+  readonly #after: Cursor | undefined
   /** The last entry that the subscriber has. */
   #position: Index
   #awaitsSubscriber = false
@@ -74,7 +85,8 @@ class LogFollower<S, C> {
   ) {
     this.#pace = new Pace(source)
     this.#pages = new LogPages(source, options.includeFailed === true)
-    this.#position = options.after ?? Infinity
+    this.#after = options.after == null ? undefined : parseCursor(options.after)
+    this.#position = this.#after?.index ?? Infinity
   }
 
   *run(): Sequence {
@@ -106,13 +118,19 @@ class LogFollower<S, C> {
 
   /** The position may come from a server that is ahead of this one, or from another cluster. */
   *#reachesPosition(): Sequence<boolean> {
-    const { source, options } = this
-    if (options.after === undefined) return false
-    // The subscriber may have what this server had wrong before its start.
-    if (options.after > 0 && options.after < source.dispatcher.state.comparison.repairedBefore)
+    const { source } = this
+    const { state } = source.dispatcher
+    if (this.#after === undefined) return false
+    if (!isOfThisCluster(this.#after, state)) {
+      if (!String(this.options.after).includes(':'))
+        source.settings.notices.report('index-as-cursor', INDEX_AS_CURSOR)
       return false
-    if (options.after <= source.dispatcher.state.appliedIndex) return true
-    const isReached = yield* lastOf(reaches(source, options.after))
+    }
+    const { index } = this.#after
+    // The subscriber may have what this server had wrong before its start.
+    if (index > 0 && index < state.comparison.repairedBefore) return false
+    if (index <= state.appliedIndex) return true
+    const isReached = yield* lastOf(reaches(source, index))
     yield* this.#pace.untilApplied(0)
     return isReached
   }
@@ -139,8 +157,10 @@ class LogFollower<S, C> {
     yield* this.#emit({ type: 'reset', index, state: state as S })
   }
 
-  *#emit(event: FollowEvent<S, C>): Sequence {
+  *#emit(found: Reset<S> | FollowedCommit<C>): Sequence {
     const { handle } = this
+    const event = found as FollowEvent<S, C> & { cursor: string }
+    event.cursor = cursorOf(this.source.dispatcher.state.cluster.identity, found.index)
     this.#awaitsSubscriber = true
     yield* isReader(handle) ? settled(() => handle(event)) : this.#callHandler(event)
     this.#awaitsSubscriber = false

@@ -51,7 +51,9 @@ async function start(way: Way, ending: Settings['ending']): Promise<Child[]> {
   const discover = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
   const secret = 'a secret that only this spec uses'
   const servers = discover.map((listen) => {
-    const options = isSameHost ? shared : { directory: directory(), discover, listen, secret, bootstrap: { until: '2999-01-01' } }
+    const options = isSameHost
+      ? shared
+      : { directory: directory(), discover, listen, secret, bootstrap: { until: '2999-01-01' } }
     // These endings run no code, so the others cannot tell them from a lost host.
     const isSilent = ending === 'a signal' || ending === 'a full heap'
     const work = isSilent ? ({ protectMajority: 'always' } as const) : {}

@@ -26,7 +26,12 @@ it("the guide's nodes in threads elect and commit while the main threads are blo
   writeFileSync(join(cwd, 'node.mjs'), codeOf('node.mjs'))
   writeFileSync(join(cwd, 'application.mjs'), codeOf('application.mjs') + BLOCKING)
   const peers = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
-  const same = { ...process.env, PEERS: peers.join(), BOOTSTRAP_UNTIL: '2999-01-01', SECRET: crypto.randomUUID() }
+  const same = {
+    ...process.env,
+    PEERS: peers.join(),
+    BOOTSTRAP_UNTIL: '2999-01-01',
+    SECRET: crypto.randomUUID(),
+  }
   const servers = peers.map((listen, i) => {
     const env = { ...same, DATA: `data-${i}`, LISTEN: listen }
     const child = forTest(startNode(['application.mjs'], { cwd, env }))

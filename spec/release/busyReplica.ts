@@ -10,14 +10,13 @@ import { Table } from 'rxraft/table'
 export interface Settings {
   readonly kind: 'table' | 'SQLite'
   readonly name: string
-  /** For the seal. */
-  readonly level: number
+  readonly holdLevel?: true
   readonly directory: string
   readonly discover: readonly string[]
   readonly listen: string
 }
 
-const { kind, name, level, ...place } = JSON.parse(process.argv[2]!) as Settings
+const { kind, name, ...place } = JSON.parse(process.argv[2]!) as Settings
 const tell = (what: string, value: unknown = true): void =>
   console.log(JSON.stringify([what, value]))
 
@@ -83,10 +82,9 @@ const callers = [...'abcd'].map(async (caller) => {
 for await (const line of createInterface(process.stdin)) {
   // The next release then starts from a snapshot and a log.
   if (line === 'leave' || line === 'stop') await node.promises.snapshot()
-  if (line === 'seal') tell('seal', await node.promises.seal(level).then(() => true))
   if (line === 'verify') tell('verify', await node.promises.verify())
   if (line === 'level') tell('level', node.tools.level())
-  if (['seal', 'verify', 'level'].includes(line)) continue
+  if (['verify', 'level'].includes(line)) continue
   isOpen = false
   await Promise.all(callers)
   if (line === 'list') tell('list', await node.read(undefined))

@@ -113,7 +113,13 @@ it('the recipes run in three replicas of NestJS, as their page shows', async () 
   const secret = 'a secret that the replicas share'
   const replicas = discover.map((listen, i) =>
     folder.start('exec node app/main.js', {
-      PLACE: JSON.stringify({ directory: `data/${i}`, discover, listen, secret, bootstrap: { until: '2999-01-01' } }),
+      PLACE: JSON.stringify({
+        directory: `data/${i}`,
+        discover,
+        listen,
+        secret,
+        bootstrap: { until: '2999-01-01' },
+      }),
       PORT: String(ports[i]),
       COOKIE_SECRET: 'another secret',
     }),

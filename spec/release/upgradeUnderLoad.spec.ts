@@ -40,11 +40,11 @@ async function shop(kind: Settings['kind'], bundle: string, data = newDirectory(
   const told = new Map<string, unknown[]>()
   const all = (what: string): unknown[] => told.get(what) ?? told.set(what, []).get(what)!
 
-  function start(i: number, release: 'old' | 'new') {
+  function start(i: number, release: 'old' | 'new', holdLevel?: true) {
     // The names of orders must not repeat, also across fixtures.
     const [name, directory] = [`${release}${i}-${randomUUID().slice(0, 8)}`, join(data, String(i))]
     const place = { directory, discover, listen: discover[i]! }
-    const settings: Settings = { kind, name, level: LATEST_LEVEL, ...place }
+    const settings: Settings = { kind, name, ...(holdLevel && { holdLevel }), ...place }
     const program = [join(root, `${release}.mjs`), JSON.stringify(settings)]
     const child = forTest(startNode(program, SHOW_ERRORS))
     createInterface(child.process.stdout!).on('line', (line) => {
@@ -57,7 +57,7 @@ async function shop(kind: Settings['kind'], bundle: string, data = newDirectory(
         const goal = all(`${name} taken`).length + count
         return eventually(() => all(`${name} taken`).length >= goal, `orders on ${name}`)
       },
-      ask(what: 'close' | 'list' | 'verify' | 'seal' | 'level') {
+      ask(what: 'close' | 'list' | 'verify' | 'level') {
         const { length } = all(`${name} ${what}`)
         child.process.stdin!.write(`${what}\n`)
         return eventually(() => all(`${name} ${what}`)[length], `${name} to ${what}`)
@@ -130,18 +130,18 @@ it.each([
         expect(await replica.ask('verify')).toMatchObject({ isEqual: true })
     }
     await expectEqualUnderLoad()
-    async function deploy(release: 'old' | 'new'): Promise<void> {
+    async function deploy(release: 'old' | 'new', holdLevel?: true): Promise<void> {
       for (const i of replicas.keys()) {
         expect(await replicas[i]!.end('leave')).toBe(0)
-        replicas[i] = running.start(i, release)
+        replicas[i] = running.start(i, release, holdLevel)
         await expectEqualUnderLoad()
       }
     }
-    await deploy('new')
+    await deploy('new', true)
+    expect(await replicas[0]!.ask('level')).toBe(first === '0.7' ? 6 : 7)
     await deploy('old')
     await deploy('new')
-    expect(await replicas[0]!.ask('level')).toBe(first === '0.7' ? 6 : 7)
-    await replicas[0]!.ask('seal')
+    await eventually(async () => (await replicas[0]!.ask('level')) === LATEST_LEVEL, 'the seal')
     await expectEqualUnderLoad()
     await expectAllOrders(running, replicas)
   },

@@ -25,7 +25,8 @@ export class Cluster {
 
   async start(n: number): Promise<Server> {
     const discover = this.place.addresses.slice(0, Math.max(3, n + 1))
-    const options = this.size === 1 ? {} : { discover, listen: discover[n], bootstrap: { until: '2999-01-01' } }
+    const options =
+      this.size === 1 ? {} : { discover, listen: discover[n], bootstrap: { until: '2999-01-01' } }
     return (this.servers[n] = await this.experiment.start(this.directoryOf(n), options))
   }
 

@@ -105,7 +105,8 @@ export class Stores {
   members = (ids: string): string =>
     [...ids].map((id) => `--member ${id}=${this.address(id)}`).join(' ')
   servers = (ids: string): string => `--servers ${[...ids].map(this.url).join()}`
-  discover = (ids: string): string => `--discover ${[...ids].map(this.peer).join()} --bootstrap 2999-01-01`
+  discover = (ids: string): string =>
+    `--discover ${[...ids].map(this.peer).join()} --bootstrap 2999-01-01`
 
   /** The arguments of `rxraft serve`. A later flag wins over an earlier one. */
   arguments(id: string, flags: string): string[] {

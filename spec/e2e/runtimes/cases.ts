@@ -130,7 +130,12 @@ export async function expectNoLoss(
   const ports = await freePorts(6)
   const discover = ports.slice(3).map((port) => `127.0.0.1:${port}`)
   const replicas = launchers.map((launcher, i) =>
-    replicaOn(cwd, launcher, ports[i]!, { ...options, discover, listen: discover[i], bootstrap: { until: '2999-01-01' } }),
+    replicaOn(cwd, launcher, ports[i]!, {
+      ...options,
+      discover,
+      listen: discover[i],
+      bootstrap: { until: '2999-01-01' },
+    }),
   )
   const lists = () => Promise.all(replicas.map(({ list }) => list()))
   const leader = await eventually(async () => {

@@ -27,7 +27,8 @@ async function servers() {
     await nodes.get(id)?.stop()
     const machine = release.combine(release.coordination) as never
     const adapters = { storage: storages.get(id)!, transport: net.join(id) }
-    const node = release.raft({ id, machine, ...adapters, ...options, log: false })
+    const held = release === NEW && { holdLevel: true }
+    const node = release.raft({ id, machine, ...adapters, ...options, ...held, log: false })
     nodes.set(id, connected(node as AnyNode))
     if (id !== 'c') release.serveCoordination(node)
     return node as AnyNode

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { config, delay, filter, firstValueFrom, merge, pipe, Subject } from 'rxjs'
-import type { Notice, Transport } from 'rxraft'
+import type { Transport } from 'rxraft'
 import { checkReplicaOptions, replica } from 'rxraft/replica'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { counter as machine, kept, newDirectory, places, secret, withVoters } from './support.ts'

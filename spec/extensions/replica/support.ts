@@ -25,7 +25,8 @@ export async function places(count: number) {
   const discover = (await freePorts(count)).map((port) => `127.0.0.1:${port}`)
   const same = {
     discover,
-    secret, bootstrap: { until: '2999-01-01' },
+    secret,
+    bootstrap: { until: '2999-01-01' },
     log: false as const,
     file: { segmentSize: 1 << 16 },
   }

@@ -104,7 +104,11 @@ it('an application that hangs loses its leadership, its consumer and its lock', 
   const discover = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
   const [hanging, ...others] = await Promise.all(
     discover.map((listen, i) =>
-      start({ discover, listen, bootstrap: { until: '2999-01-01' } }, { hangTimeout: i ? 600_000 : 1_000 }, 'lock'),
+      start(
+        { discover, listen, bootstrap: { until: '2999-01-01' } },
+        { hangTimeout: i ? 600_000 : 1_000 },
+        'lock',
+      ),
     ),
   )
   const { node, counts } = hanging!

@@ -15,7 +15,7 @@ const OLD = await libraryOf()
 type Coordinator = ReturnType<typeof NEW.coordinate>
 
 /** Three servers that 0.6 has begun, and that run 0.9. `start` deploys a release. */
-async function clusterOf06() {
+async function clusterOf06(options: object = { holdLevel: true }) {
   const { storages } = await frozenCluster('0.6', 'coordination', (old) => ({
     machine: old.combine(old.coordination),
   }))
@@ -23,7 +23,7 @@ async function clusterOf06() {
   function start(id: string, release: typeof NEW): Coordinator {
     if (release === OLD) s.cluster.releases.set(id, inVirtualTime(OLD))
     else s.cluster.releases.delete(id)
-    s.start(id, { machine: release.combine(release.coordination) })
+    s.start(id, { machine: release.combine(release.coordination), ...(release === NEW && options) })
     return release.coordinate(s.node(id))
   }
   async function deploy(ids: string, release = NEW): Promise<Coordinator> {
@@ -40,7 +40,56 @@ async function clusterOf06() {
   return { s, old, deploy }
 }
 
-it('a cluster of 0.6 says that it loses delayed firings, and runs all 8 after the seal', async () => {
+const levelsOf = (s: Servers, ids = 'abc') => [...ids].map((id) => s.status(id).level)
+
+it('an upgraded cluster adopts the newest rules by itself, once every member has them', async () => {
+  const { s, old, deploy } = await clusterOf06({})
+  await s.done(old.queue('q').setSchedule('s', { every: 1000 }, null, { delay: 1500 }))
+  await deploy('ab')
+  await s.pass(10_000)
+  for (const id of 'ab')
+    expect(s.status(id)).toMatchObject({
+      level: 5,
+      seal: { level: LATEST_LEVEL, isAutomatic: true, keepsOut: '0.9', waitsFor: ['c'] },
+    })
+  const shop = await deploy('c')
+  await s.pass(3000)
+  expect(levelsOf(s)).toEqual([LATEST_LEVEL, LATEST_LEVEL, LATEST_LEVEL])
+  const runs = record(shop.queue('q').work(({ due }) => due))
+  await s.pass(3000)
+  const before = runs.values.length
+  await s.pass(8000)
+  expect(runs.values.length - before).toBe(8)
+})
+
+it.each(['is away', 'has gone back'])(
+  'a member that had the new release and %s delays the seal, and the status names it',
+  async (what) => {
+    const { s, deploy } = await clusterOf06({})
+    await deploy('ac')
+    await s.until(() => s.status('a').seal?.waitsFor.join() === 'b')
+    if (what === 'is away') s.cluster.crash('c')
+    else await deploy('c', OLD)
+    await s.pass(2000)
+    await deploy('b')
+    await s.pass(10_000)
+    for (const id of 'ab')
+      expect(s.status(id)).toMatchObject({ level: 5, seal: { waitsFor: ['c'] } })
+    await deploy('c')
+    await s.until(() => levelsOf(s).every((level) => level === LATEST_LEVEL))
+  },
+)
+
+it('with `holdLevel`, all servers can go back to the last release', async () => {
+  const { s, deploy } = await clusterOf06()
+  await deploy('abc')
+  await s.pass(20_000)
+  const shop = await deploy('abc', OLD)
+  await s.done(shop.queue('q').add('a job'))
+  expect(levelsOf(s)).toEqual([5, 5, 5])
+})
+
+it('a held cluster of 0.6 says that it loses delayed firings, and runs all 8 after the seal', async () => {
   const { s, old, deploy } = await clusterOf06()
   await s.done(old.queue('q').setSchedule('s', { every: 1000 }, null, { delay: 1500 }))
   await deploy('a')
@@ -56,7 +105,7 @@ it('a cluster of 0.6 says that it loses delayed firings, and runs all 8 after th
   expect(await runsIn8Seconds()).toBe(4)
   for (const id of 'abc') {
     const { corrections, ...seal } = s.status(id).seal!
-    expect(seal).toEqual({ level: 6, keepsOut: '0.6', waitsFor: [] })
+    expect(seal).toEqual({ level: 6, isAutomatic: false, keepsOut: '0.6', waitsFor: [] })
     expect(corrections.map(({ name }) => name)).toContain('delayed-firings')
   }
   await s.done(s.node('b').seal(s.status('b').seal!.level))
@@ -110,7 +159,7 @@ it.each([
   const start = stateWith({ catchUp: 'done' })
   const config = { ...start.config, machine: { hasClock: true, build } }
   const state: State = { ...start, config }
-  const levels = new LevelStatus(() => level)
+  const levels = new LevelStatus(() => level, false)
   const names = levels.fieldsAt(state).seal?.corrections ?? []
   expect(names.filter((it) => it.level <= 6).map(({ name }) => name)).toEqual(expected)
 })

@@ -4,6 +4,7 @@ import { memory } from 'rxraft/storage/memory'
 import type { VirtualClock } from '../../../tools/simulator/time/virtualClock.ts'
 import { expect, it } from 'vitest'
 import { repaired, Servers, type Sum } from './servers.ts'
+import { cursorAt } from '../../support/cursorAt.ts'
 
 const honest: Sum = { ...repaired, fingerprint: (sum) => sum }
 const greedy: Sum = {
@@ -74,7 +75,7 @@ it('a projection from before a repair gets a reset, also after a restart', () =>
   const servers = new Servers(honest, { fingerprintEntries: 4 })
   servers.start(greedy, 'c')
   servers.apply(500)
-  const after = servers.status('c').appliedIndex
+  const after = cursorAt(servers.nodes['c']!, servers.status('c').appliedIndex)
   for (const by of [1, 1, 1, 1]) servers.apply(by)
   servers.repair('c', 'a')
   servers.start(honest, 'c')

@@ -9,6 +9,7 @@ import {
 } from '../../../node/main.ts'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
 import { collect } from './support.ts'
+import { cursorAt } from '../../support/cursorAt.ts'
 
 const diary = (version: number) => ({
   initial: [] as readonly string[],
@@ -61,7 +62,7 @@ it('a projection with the reducer of the machine equals the state, from every po
   expect(project(live)).toEqual(state)
   expect(live.filter((event) => 'command' in (event as object))).toHaveLength(4)
   node.history(1).forEach(({ index }, i) => {
-    const events = collect(node.follow({ after: index }))
+    const events = collect(node.follow({ after: cursorAt(node, index) }))
     expect(project(events, state!.slice(0, i + 1))).toEqual(state)
   })
 })
@@ -74,7 +75,7 @@ it('a projection gets a reset if the log has dropped the time of its next commit
   const taken = collect(node.snapshot())
   servers.pass(10)
   write('c')
-  const events = collect(node.follow({ after: taken[0] as number }))
+  const events = collect(node.follow({ after: cursorAt(node, taken[0] as number) }))
   expect(project(events, ['wrong'])).toEqual(collect(node.state$)[0])
 })
 

@@ -11,6 +11,7 @@ import { raft, catchUp } from '../../support/standIn.ts'
 import { withoutCommitNews } from '../../support/withoutCommitNews.ts'
 import { positionsOf } from '../../support/positions.ts'
 import { memory } from 'rxraft/storage/memory'
+import { cursorAt } from '../../support/cursorAt.ts'
 
 const marks = ({ command, ok, isReplay }: Commit<number>) => [command, ok, isReplay]
 
@@ -63,10 +64,10 @@ describe('follow', () => {
     expect(seen).toEqual(['=100', 2])
   })
 
-  it('continues after a saved index, and resets if the log lacks it', () => {
+  it('continues after a saved cursor, and resets if the log lacks it', () => {
     const { a, write, run } = bank({ snapshotTailBytes: 0 })
     write([1, 2])
-    const after = a.history(1)[0]!.index
+    const after = cursorAt(a, a.history(1)[0]!.index)
     expect(collect(a.follow({ after }), brief)).toEqual([2])
     run(a.snapshot())
     expect(collect(a.follow({ after }), brief)).toEqual(['=3'])

@@ -2,6 +2,7 @@ import { take } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import { Servers } from '../machines/durable/support.ts'
 import { bank, brief, collect, upTo } from './support.ts'
+import { cursorAt } from '../../support/cursorAt.ts'
 
 /** `c` is cut off while the others commit the amounts. `after` is the index of the last. */
 function lagging(amounts: readonly number[], options: Parameters<typeof bank>[0] = {}) {
@@ -19,7 +20,7 @@ function lagging(amounts: readonly number[], options: Parameters<typeof bank>[0]
 describe('follow after an index that this server has not applied', () => {
   it('waits for it, however long the server is cut off', () => {
     const { c, after, pass, heal, write } = lagging([1, 2])
-    const seen = collect(c.follow({ after }), brief)
+    const seen = collect(c.follow({ after: cursorAt(c, after) }), brief)
     pass(20_000)
     write([3])
     expect(seen).toEqual([])
@@ -33,7 +34,7 @@ describe('follow after an index that this server has not applied', () => {
     servers.partition([['a'], ['b', 'c']])
     // In a cluster without commands, the next leader's first entry follows this one.
     const after = (collect(a.status$, ({ lastIndex }) => lastIndex)[0] as number) + 2
-    const seen = collect(a.follow({ after }), brief)
+    const seen = collect(a.follow({ after: cursorAt(a, after) }), brief)
     pass(2000)
     write([1, 2], 'b')
     servers.partition(undefined)
@@ -43,7 +44,7 @@ describe('follow after an index that this server has not applied', () => {
 
   it('resets to a later state if a snapshot passes it', () => {
     const { a, c, after, heal, write, run } = lagging([1, 2], { snapshotTailBytes: 0 })
-    const seen = collect(c.follow({ after }), brief)
+    const seen = collect(c.follow({ after: cursorAt(c, after) }), brief)
     write([3])
     run(a.snapshot())
     heal()
@@ -54,7 +55,10 @@ describe('follow after an index that this server has not applied', () => {
   it.each(['a', 'b'])('resets on %s if the cluster has not committed it', (id) => {
     const { servers, write, pass } = bank()
     write([1, 2])
-    const seen = collect(servers.node(id).follow({ after: 1000 }), brief)
+    const seen = collect(
+      servers.node(id).follow({ after: cursorAt(servers.node(id), 1000) }),
+      brief,
+    )
     pass(10)
     write([4])
     expect(seen).toEqual(['=3', 4])
@@ -62,14 +66,14 @@ describe('follow after an index that this server has not applied', () => {
 
   it('resets to the latest state if the server lags and the index is foreign', () => {
     const { c, after, heal } = lagging([1, 2])
-    const seen = collect(c.follow({ after: after + 1 }), brief)
+    const seen = collect(c.follow({ after: cursorAt(c, after + 1) }), brief)
     heal()
     expect(seen).toEqual(['=3'])
   })
 
   it('asks again if the node has too many open queries', () => {
     const { a, pass } = bank({ maxOpenQueries: 1 })
-    const seen = upTo(3).map(() => collect(a.follow({ after: 1000 }), brief))
+    const seen = upTo(3).map(() => collect(a.follow({ after: cursorAt(a, 1000) }), brief))
     pass()
     expect(seen).toEqual([['=0'], ['=0'], ['=0']])
   })
@@ -77,7 +81,7 @@ describe('follow after an index that this server has not applied', () => {
   it('holds up no stop without a leader, which the log reports', async () => {
     const { c, after, pass, notices } = lagging([1])
     let isComplete = false
-    c.follow({ after }).subscribe({ complete: () => (isComplete = true) })
+    c.follow({ after: cursorAt(c, after) }).subscribe({ complete: () => (isComplete = true) })
     pass(20_000)
     const stopped = c.stop()
     pass(10)
@@ -94,7 +98,12 @@ describe('follow after an index that this server has not applied', () => {
     const seen: unknown[][] = []
     servers.forEach(({ node }, i) =>
       node.commits$.pipe(take(1)).subscribe(({ index }) => {
-        seen.push(collect(servers[1 - i]!.node.follow({ after: index, query: 'list' }), brief))
+        seen.push(
+          collect(
+            servers[1 - i]!.node.follow({ after: cursorAt(node, index), query: 'list' }),
+            brief,
+          ),
+        )
       }),
     )
     await servers[0]!.append('x')

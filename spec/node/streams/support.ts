@@ -1,6 +1,6 @@
 import { noop, type Observable } from 'rxjs'
 import type { LinkOperator } from '../../../adapters/transport/memory.ts'
-import type { FollowEvent, Machine, Notice } from '../../../node/main.ts'
+import type { FollowedCommit, Reset, Machine, Notice } from '../../../node/main.ts'
 import { type ClusterOptions } from '../../../extensions/testing/index.ts'
 import { VirtualClock } from '../../../tools/simulator/time/virtualClock.ts'
 import { catchUp } from '../../support/standIn.ts'
@@ -73,7 +73,7 @@ export function collect<T>(
 }
 
 /** A reset as `=state`, and a commit as its command. */
-export const brief = (event: FollowEvent<unknown, unknown>): unknown =>
+export const brief = (event: Reset<unknown> | FollowedCommit<unknown>): unknown =>
   event.type === 'reset' ? `=${JSON.stringify(event.state)}` : event.command
 
 export const upTo = (last: number): number[] => Array.from({ length: last }, (_, i) => i + 1)

@@ -19,7 +19,12 @@ export interface Place {
 
 const { port, ...place } = JSON.parse(process.argv[2]!) as Place
 const memory = watchMemory()
-const node = await replica({ machine, ...place, bootstrap: { until: '2999-01-01' }, pureQueries: true })
+const node = await replica({
+  machine,
+  ...place,
+  bootstrap: { until: '2999-01-01' },
+  pureQueries: true,
+})
 // The replica comes back with its directory, so it stays a member.
 process.once('SIGTERM', () => void node.stop().finally(() => process.exit()))
 process.once('disconnect', () => process.exit())

@@ -3,12 +3,12 @@ import { join } from 'node:path'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import { lastValueFrom, take } from 'rxjs'
-import { raft, type FollowEvent, type RaftNode } from 'rxraft'
+import { raft, type FollowedCommit, type Reset, type RaftNode } from 'rxraft'
 import { file } from 'rxraft/storage/file'
 import { runWorker } from '../harness/worker.ts'
 
 type Node = RaftNode<number, null>
-type Handle = (event: FollowEvent<unknown, number>) => unknown
+type Handle = (event: Reset<unknown> | FollowedCommit<number>) => unknown
 
 const BATCH_SIZE = 5_000
 const MEMORY_SAMPLES = 10

@@ -23,7 +23,8 @@ async function runNode(): Promise<void> {
   const node = await exposeReplica({
     machine: await createMachine(),
     directory: join(directory, id),
-    discover: Object.values(peers), bootstrap: { until: '2999-01-01' },
+    discover: Object.values(peers),
+    bootstrap: { until: '2999-01-01' },
     listen: peers[id],
     voters: Object.keys(peers).length,
     forward: true,

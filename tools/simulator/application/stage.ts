@@ -121,6 +121,7 @@ export class Stage {
         configure: (given) => ({
           ...given,
           ...this.settings,
+          holdLevel: new Prng(seed, 'held').is(0.7),
           failEntries: [...this.failEntries],
           acceptLossUpTo: this.acceptedLosses.get(given.id) ?? 0,
           ...(this.hasBookmarks && {

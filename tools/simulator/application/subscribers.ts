@@ -15,6 +15,7 @@ import {
 } from './books.ts'
 import { keepRunning, throwSometimes, work } from './handlers.ts'
 import { combinedBooks, soundCode } from './machines.ts'
+import { cursorOf } from '../../../node/streams/cursors.ts'
 import type { Running, Stage } from './stage.ts'
 import type { States } from './states.ts'
 import { textOf, type Words, type WordTable } from './words.ts'
@@ -61,7 +62,8 @@ export class Subscribers {
   /** Reads the oldest commits that a server has, up to the first reset. They may be older than its version. */
   rereadLog(at: Running): void {
     const { stage, states } = this
-    const after = stage.stateOf(at.id)!.log.base.index
+    const { cluster, log } = stage.stateOf(at.id)!
+    const after = cursorOf(cluster.identity, log.base.index)
     const feed$: Observable<Event> = stage.world.rules.isDurable
       ? at.node.follow({ after, query: ['all', null] })
       : at.node.follow({ after })
@@ -84,10 +86,15 @@ export class Subscribers {
     const { projections, rules } = stage.world
     const feed$ = defer(() => {
       const includeFailed = stage.chance.is(0.5)
-      const options = { after: projections.get(at.id), includeFailed }
+      const index = projections.get(at.id)
+      const after = index && stage.world.cursors.get(at.id)?.replace(/\d+$/, String(index))
+      const options = { after, includeFailed }
       const handle = (event: Event) => {
         this.#check(at.id, event, includeFailed)
-        return work(stage, at, () => projections.set(at.id, event.index))
+        return work(stage, at, () => {
+          projections.set(at.id, event.index)
+          stage.world.cursors.set(at.id, event.cursor)
+        })
       }
       return rules.isDurable
         ? at.node.follow({ ...options, query: ['all', null] }).run(handle)

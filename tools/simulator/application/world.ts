@@ -22,6 +22,8 @@ export interface World {
   orders: number
   /** The saved index of each server's projection. */
   readonly projections: Map<NodeId, Index>
+  /** The last cursor that each projection got, which names its cluster. */
+  readonly cursors: Map<NodeId, string>
   /** Commands with an id of the caller's own, which it may send again at any time. */
   readonly requests: { readonly command: Command; readonly request: RequestId }[]
 }
@@ -57,6 +59,7 @@ export function drawWorld(preset: Preset, chance: Prng): World {
     release: chance.pick([0, 0, 1]),
     orders: 0,
     projections: new Map(),
+    cursors: new Map(),
     requests: [],
   }
 }

@@ -17,11 +17,20 @@ export function levelViewOf({ members, source }: Situation): LevelView | undefin
   return { level, seal: seal ? { ...seal, text: describe(seal) } : undefined }
 }
 
-function describe({ level, corrections, keepsOut, waitsFor }: DueSeal): Sentence {
+function describe({ level, isAutomatic, corrections, keepsOut, waitsFor }: DueSeal): Sentence {
   const [who, run] = [formatList(waitsFor), waitsFor.length === 1 ? 'runs' : 'run']
+  const gain: Sentence = isAutomatic
+    ? [
+        { strong: `The cluster moves to level ${level} by itself,` },
+        ' once all members have that level.',
+      ]
+    : [
+        { strong: `A seal at level ${level} would bring corrections:` },
+        ` ${formatCorrections(corrections)}.`,
+      ]
   return [
-    { strong: `A seal at level ${level} would bring corrections:` },
-    ` ${formatCorrections(corrections)}. It ends the way back to rxraft ${keepsOut}.`,
+    ...gain,
+    ` ${isAutomatic ? 'That' : 'It'} ends the way back to rxraft ${keepsOut}.`,
     ...(waitsFor.length === 0
       ? []
       : [

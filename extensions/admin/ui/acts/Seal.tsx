@@ -6,7 +6,9 @@ import { canCommit } from './afterwards.ts'
 import { Question } from './Question.tsx'
 import { post } from './requests.ts'
 
-/** The corrections that this cluster lacks until it is sealed. Admins can seal it. */
+const isManual = (seal: DueSeal): boolean => !seal.isAutomatic && seal.waitsFor.length === 0
+
+/** The seal that this cluster lacks. Admins can make it while the level is held. */
 export function Seal({ view, visitor, connection }: PageProps) {
   const seal = view.level?.seal
   // An open question keeps its level, also if a deploy brings a higher one.
@@ -18,7 +20,7 @@ export function Seal({ view, visitor, connection }: PageProps) {
           <p>
             <Words of={seal.text} />
           </p>
-          {visitor.role === 'admin' && canCommit(view) && seal.waitsFor.length === 0 && (
+          {visitor.role === 'admin' && canCommit(view) && isManual(seal) && (
             <button class="button" onClick={() => ask(seal)}>
               Seal
             </button>

@@ -14,7 +14,7 @@ import {
 } from '../../state.ts'
 import type { Loaded } from '../../storage.ts'
 import { patchTurn, saveIdentity, send, update, write, type Turn } from '../../turn.ts'
-import type { Identity, Index, Millis, NodeId, ProtocolConfig } from '../../types.ts'
+import type { Identity, Index, Millis, NodeId } from '../../types.ts'
 
 /**
  * Keeps two clusters apart that have the same name and members. Each cluster has a random identity:
@@ -173,20 +173,29 @@ export function openingEntry(state: State): Batch {
   const { log, term, config, cluster, members, clock: stamp } = state
   const position = { index: log.lastIndex + 1, term }
   if (log.lastIndex > 0 || config.identitySeed === undefined) return noop(position.index, term)
-  const identity = cluster.identity.id ?? draw(config, term)
+  const identity = cluster.identity.id ?? draw(state)
   const version = config.machineVersion
   return namingEntry(position, { identity, members, version, stamp, seal: firstLevel(state) })
 }
 
+/** Stands before the term in the identity of a cluster that has given cursors to `follow` from its first entry on. */
+const WITH_CURSORS = 'c08c'
+
+/** Such a cluster cannot have given a plain index to a program of an earlier release. */
+export const beganWithCursors = (id: string | undefined): boolean =>
+  id?.startsWith(WITH_CURSORS, 24) === true
+
 /** The seed is random, and a server leads at most once in a term: no identity is drawn twice. */
-const draw = ({ identitySeed }: ProtocolConfig, term: number): string =>
-  identitySeed! + (term % 2 ** 32).toString(16).padStart(8, '0')
+function draw({ config, log, term }: State): string {
+  const digits = (term % 2 ** 32).toString(16).padStart(8, '0')
+  return config.identitySeed! + (log.lastIndex === 0 ? WITH_CURSORS + digits.slice(4) : digits)
+}
 
 /** A new leader draws an identity if its cluster has none. */
 export function beginLeading(turn: Turn): Turn {
-  const { cluster, config, term } = turn.state
+  const { cluster, config } = turn.state
   if (cluster.identity.id !== undefined || config.identitySeed === undefined) return turn
-  return saveIdentity(turn, { id: draw(config, term), isConfirmed: false })
+  return saveIdentity(turn, { id: draw(turn.state), isConfirmed: false })
 }
 
 /** Reads the cluster's identity from new entries, which replace all entries after `lastKept`. */

@@ -71,7 +71,12 @@ export class RealSite {
       port: ports[path.isPortShared ? 0 : index]!,
       options: path.isPortShared
         ? { directory, sameHost: true }
-        : { directory: join(directory, String(index)), discover, listen, bootstrap: { until: '2999-01-01' } },
+        : {
+            directory: join(directory, String(index)),
+            discover,
+            listen,
+            bootstrap: { until: '2999-01-01' },
+          },
     }))
     const site = new RealSite(path, places, test)
     await Promise.all(places.map(({ index }) => site.start(index)))

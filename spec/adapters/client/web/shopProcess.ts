@@ -13,7 +13,13 @@ import { ALLOW_ALL } from '../../../support/allowAll.ts'
 export interface Place {
   readonly index: number
   readonly port: number
-  readonly options: { directory: string; sameHost?: true; listen?: string; discover?: string[] }
+  readonly options: {
+    directory: string
+    sameHost?: true
+    listen?: string
+    discover?: string[]
+    bootstrap?: { until: string }
+  }
 }
 
 /** Each line of the output has the members that have changed. */

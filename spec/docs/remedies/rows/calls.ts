@@ -245,7 +245,7 @@ export const calls: Remedy[] = [
       await s.done(node.snapshot())
       gotError('compacted', await outcomeOf(() => node.history(1)))
       const events: unknown[] = []
-      node.follow({ after: 1 }).subscribe((event) => events.push(event))
+      node.follow({ after: 0 }).subscribe((event) => events.push(event))
       await s.until(() => events.length)
       await s.apply('a', 5)
       await s.until(() => events.length > 1)

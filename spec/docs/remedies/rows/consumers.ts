@@ -1,4 +1,4 @@
-import { EMPTY, NEVER, catchError } from 'rxjs'
+import { EMPTY, NEVER, catchError, take } from 'rxjs'
 import type { ConsumeOptions } from 'rxraft'
 import { expect } from 'vitest'
 import { duringTest } from '../../../support/duringTest.ts'
@@ -60,6 +60,19 @@ export async function fallBehind(s: Servers): Promise<string> {
 const lagging = () => running('abc', (id) => (id === 'a' ? FORGETFUL : {}))
 
 export const consumers: Remedy[] = [
+  {
+    title: 'a projection that saves the cursor in place of the index goes on without a reset',
+    advice: { 'notice index-as-cursor': 'save `event.cursor` in place of `event.index`' },
+    async follow() {
+      const s = await running('a')
+      const next = (after?: string | number) => s.done(s.node('a').follow({ after }).pipe(take(1)))
+      const { index, cursor } = await next()
+      await s.apply('a', 2)
+      expect(await next(index)).toMatchObject({ type: 'reset' })
+      await s.logs('a', 'index-as-cursor')
+      expect(await next(cursor)).toMatchObject({ type: 'commit', command: 2 })
+    },
+  },
   {
     title: 'a consumer that fails repeats its commit until the cause is gone',
     advice: { 'notice consumer-failed': 'repeats it until it succeeds' },

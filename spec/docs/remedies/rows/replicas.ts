@@ -171,7 +171,9 @@ const rows: Row[] = [
   },
   {
     title: 'replicas that never had data form a cluster with `bootstrap.until`',
-    advice: { 'waiting no-cluster': 'If there never was any, restart all replicas with `bootstrap: { until' },
+    advice: {
+      'waiting no-cluster': 'If there never was any, restart all replicas with `bootstrap: { until',
+    },
     async follow(fleet) {
       const hosts = fleet.add(3, { bootstrap: false })
       await waits(fleet, hosts[0]!, 'no-cluster')

@@ -20,6 +20,7 @@ import { temporaryDirectories } from '../../../adapters/storage/directories.ts'
 import { levelOf } from '../../../support/levelOf.ts'
 import { Journey, NOW, WAYS, type Kind, type Node } from './journeys.ts'
 import { positionsOf } from '../../../support/positions.ts'
+import { cursorAt } from '../../../support/cursorAt.ts'
 
 // Every fact against every way on which a state travels. docs/internals/facts.md has the same table.
 
@@ -38,7 +39,7 @@ async function look(journey: Journey, node: Node): Promise<Seen> {
   const consumers = positionsOf(node)['mailer'] === journey.position
   const next = await node.apply('next')
   const { comparison, fingerprints, appliedIndex } = (await trace).step.state
-  const followed = await firstValueFrom(node.follow({ after: appliedIndex }))
+  const followed = await firstValueFrom(node.follow({ after: cursorAt(node, appliedIndex) }))
   const log = await Promise.resolve()
     .then(() => node.history(journey.position + 1))
     .catch(codeOf)

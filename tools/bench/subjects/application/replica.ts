@@ -16,7 +16,8 @@ function optionsOf(config: WorkerConfig) {
     machine,
     directory: join(config.directory, config.id),
     discover,
-    listen: discover[placeOf(config)]!, bootstrap: { until: '2999-01-01' },
+    listen: discover[placeOf(config)]!,
+    bootstrap: { until: '2999-01-01' },
     // A short stall of this machine must not cause an election.
     electionTimeout: [1_000, 2_000] as const,
     proposeTimeout: callTimeout,
