@@ -150,15 +150,11 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   },
   {
     name: 'snapshot-at-database-position',
-    defect: 'A snapshot covers entries that the database has, but the log does not.',
+    defect: 'A snapshot covers entries that the database has, but the node has not reported.',
     file: 'node/machines/durable/durableDriver.ts',
     find: 'capture(this.#applier.applied)',
     replace: 'capture(this.#database.journal.position)',
-    setting: {
-      engine: { ...databases.engine, snapshotEntries: 2 },
-      faults: { kinds: ['crash', 'slowDisk', 'loseWrites'], every: 100, longest: 200, early: 0 },
-      administration: { changes: 1e9, transfers: 1e9 },
-    },
+    setting: { spec: 'spec/node/machines/durable/snapshots.quick.spec.ts' },
   },
   {
     name: 'snapshot-with-later-members',

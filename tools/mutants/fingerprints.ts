@@ -1,5 +1,4 @@
 import type { Mutant } from './mutant.ts'
-import { comparing } from './settings.ts'
 
 /** Defects in how servers compare their states. */
 export const fingerprints: readonly Mutant[] = [
@@ -10,7 +9,7 @@ export const fingerprints: readonly Mutant[] = [
     file: 'lib/protocol/comparison/fingerprints.ts',
     find: 'const own = fingerprints.taken.find((taken) => taken.index === index)',
     replace: 'const own = fingerprints.taken.at(-1)',
-    setting: comparing,
+    setting: { spec: 'spec/lib/protocol/fingerprints.spec.ts' },
   },
   {
     name: 'compared-before-it-is-there',
@@ -19,6 +18,6 @@ export const fingerprints: readonly Mutant[] = [
     file: 'lib/protocol/comparison/fingerprints.ts',
     find: 'const own = added.find(({ index }) => index === toCompare?.index)',
     replace: 'const own = added.at(-1)',
-    setting: comparing,
+    setting: { spec: 'spec/lib/protocol/fingerprints.spec.ts' },
   },
 ]

@@ -43,6 +43,7 @@ export const reads: readonly Mutant[] = [
     file,
     find: 'turn.state.commitIndex, leader.noopIndex,',
     replace: 'turn.state.commitIndex,',
+    setting: { spec: 'spec/lib/protocol/reads.spec.ts' },
   },
   {
     name: 'read-before-it-is-applied',

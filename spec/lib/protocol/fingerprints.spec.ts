@@ -76,6 +76,14 @@ describe('a follower', () => {
     expect(messagesOf(server.receive('b', claim(2, 'own')))).toEqual([])
   })
 
+  it('compares only fingerprints of the same entry', () => {
+    const server = led()
+    apply(server, 1, [1, 'one'])
+    server.receive('b', claim(2, 'two'))
+    apply(server, 3, [2, 'two'], [3, 'three'])
+    expect(messagesOf(server.receive('b', claim(2, 'two')))).toEqual([])
+  })
+
   it('compares when it has applied that entry, also in the middle of a batch [F9]', () => {
     const server = led()
     server.receive('b', claim(2, 'other'))

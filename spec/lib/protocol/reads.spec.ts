@@ -151,6 +151,10 @@ describe('what a read waits for', () => {
     cluster.apply('b')
     expect(cluster.server('b').state.commitIndex).toBe(1)
     expect(cluster.answerTo(ticket)).toBeUndefined()
+    cluster.heartbeat('b')
+    cluster.until(() => cluster.commitIndex('b') === 3)
+    // The machine still lacks `x`, which the old leader has acknowledged.
+    expect(cluster.answerTo(ticket)).toBeUndefined()
     cluster.settle()
     expect(cluster.answerTo(ticket)).toBe('readable')
     expect(cluster.server('b').state.appliedIndex).toBe(3)
