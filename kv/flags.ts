@@ -19,6 +19,7 @@ export const inFlags = (message: string): string =>
 
 const FLAGS = new Map([
   ['id', '--id'],
+  ['http', '--http'],
   ['members', '--member'],
   ['witnesses', '--member'],
   ['peers', '--member'],

@@ -1,6 +1,7 @@
 import { rootCertificates } from 'node:tls'
+import { ConfigError } from 'rxraft'
 import { endings, renewals } from 'rxraft/transport/tcp'
-import { EMPTY, map, merge, of, type Observable } from 'rxjs'
+import { EMPTY, map, merge, type Observable } from 'rxjs'
 import { formatAddress } from '../../extensions/admin/addresses.ts'
 import type { SecurityOptions } from './securityOptions.ts'
 import { keepLast } from './certificateFiles.ts'
@@ -61,7 +62,6 @@ export function createHttpSecurity(
     credentials: credentialsOf(options),
     changed$: accessFile?.changed$ ?? EMPTY,
     notices$: merge(
-      access.warning === undefined ? EMPTY : of(logLine('http-open', access.warning)),
       (accessFile?.warnings ?? []).map((warning) => logLine('access-file-invalid', warning)),
       accessFile?.watch() ?? EMPTY,
       // The transport already warns about the certificate that both ports share.
@@ -110,12 +110,15 @@ export function credentialsOf(options: HttpSecurityOptions): () => Credentials {
   }
 }
 
-function accessOf({ accessFile, isCertified, isOpen, http, httpTls }: HttpSecurityOptions): Access {
+/** Throws `ConfigError` for a port that other hosts could use without a login, unless that is intended. */
+function accessOf({ accessFile, isCertified, isOpen, http }: HttpSecurityOptions): Access {
   if (accessFile !== undefined) return { takes: 'token' }
   if (isCertified) return { takes: 'certificate' }
   const isMeant = isOpen === true || /^(127\.|::1$|localhost$)/i.test(http.host)
   if (isMeant) return { takes: 'nothing' }
-  const url = `${httpTls === undefined ? 'http' : 'https'}://${formatAddress(http)}`
-  const warning = `everybody who reaches ${url} may read, write and administrate everything: use --access-file, or --http-open if that is intended`
-  return { takes: 'nothing', warning }
+  throw new ConfigError(
+    'http',
+    formatAddress(http),
+    'a loopback address, or need a login, because everybody who reaches it could read, write and administrate everything. Add --access-file FILE, or --http-open if that is intended',
+  )
 }

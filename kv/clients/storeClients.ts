@@ -9,7 +9,6 @@ import type { HttpSecurity } from '../access/httpSecurity.ts'
 import {
   ADMIN,
   createGuard,
-  isLocal,
   type AccessGuard,
   type Identify,
 } from '../../extensions/admin/access/guard.ts'
@@ -59,8 +58,7 @@ export function serveStoreClients(
   const identify: Identify = (request) =>
     needsSecret(request) ? { ...ADMIN, hasToken: true } : entrance.identify(request)
   const guard = createGuard(identify, pageRules(node, options))
-  const isGuarded = secret !== undefined || entrance.access.warning === undefined
-  const { checkRequest, end$ } = loginCheck(guard, isGuarded, entrance.changed$)
+  const { checkRequest, end$ } = loginCheck(guard, entrance.changed$)
   const lackOf = missingRightBy(identify)
   const checks = new LeaderChecks({ node, limits: options.limits })
   const keys = clientService(node, changes, maxValueBytes, lackOf, checks)
@@ -90,16 +88,11 @@ export function serveStoreClients(
 /**
  * Admits WebSocket clients that the guard allows, and disconnects them when they lose rights.
  */
-function loginCheck(guard: AccessGuard, isGuarded: boolean, changed$: Observable<unknown>) {
+function loginCheck(guard: AccessGuard, changed$: Observable<unknown>) {
   const check = (request: IncomingMessage) => guard(request, targetOf(WEBSOCKET_PATH))
-  const faultOf = (request: IncomingMessage): string | undefined => {
-    if (!isGuarded && !isLocal(request.socket))
-      return 'connections from other machines need a token or a secret'
-    return refusalMessage(() => void check(request))
-  }
   const { add, end$ } = trackRequests(check, changed$)
   const checkRequest = (request: IncomingMessage): string | undefined => {
-    const fault = faultOf(request)
+    const fault = refusalMessage(() => void check(request))
     if (fault === undefined) add(request, request.socket)
     return fault
   }

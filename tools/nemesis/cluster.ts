@@ -69,7 +69,15 @@ function builder(
       '--clients-secret-file',
       clientsSecret,
     ]
-    const all = [...args, ...LIMITS, ...forwarding, ...clients, '--secret-file', secret]
+    const all = [
+      ...args,
+      ...LIMITS,
+      ...forwarding,
+      ...clients,
+      '--secret-file',
+      secret,
+      '--http-open',
+    ]
     const server = new Server(id, site, disk, faults, all, isWitness)
     // The directory must exist before a fault can fill the disk.
     mkdirSync(server.data)

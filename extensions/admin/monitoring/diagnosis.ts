@@ -11,8 +11,6 @@ export interface Ending {
 
 export interface Access {
   readonly takes: 'token' | 'certificate' | 'nothing'
-  /** Set if everybody may do everything and no option says that this is intended. */
-  readonly warning?: string
 }
 
 export interface DiagnosisSources {

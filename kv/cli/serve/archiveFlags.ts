@@ -49,7 +49,7 @@ export function toArchiveOptions(flags: ArchiveFlags, fail: Fail): Pick<ServeOpt
   }
 }
 
-/** Other variables that are empty or misspelt are ignored. Here that could store backups in plain text. */
+/** Other variables that are empty or unknown are ignored. Here that could store backups in plain text. */
 export function ignoredVariable(
   flags: ArchiveFlags,
   warnings: readonly string[],

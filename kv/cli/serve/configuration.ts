@@ -5,7 +5,7 @@ import type { ServeOptions } from '../../serveOptions.ts'
 import { ignoredVariable } from './archiveFlags.ts'
 import { readSettings, withOrigin } from './configuration/readSettings.ts'
 import { SettingError } from './configuration/settingError.ts'
-import { fromCommandLine, misspeltVariables, variableOf } from './configuration/sources.ts'
+import { fromCommandLine, unknownVariables, variableOf } from './configuration/sources.ts'
 import { formatConfigError } from '../../flags.ts'
 import { printable } from '../../../extensions/admin/printable.ts'
 import { serveFlags, toServeOptions, type Flags } from './serveFlags.ts'
@@ -34,7 +34,10 @@ export function addConfiguration(command: Command): () => Promise<Configuration>
       if (error instanceof SettingError) return exit(error.message)
       throw error
     })
-    const warnings = misspeltVariables(known)
+    const unknown = unknownVariables(known)
+    const misspelt = unknown.filter(({ isMisspelt }) => isMisspelt)
+    if (misspelt.length > 0) exit(misspelt.map(({ message }) => message).join('. '))
+    const warnings = unknown.map(({ message }) => message)
     const fail = (message: string): never =>
       exit([withOrigin(message, settings), ...warnings].join('. '))
     const required = command.getOptionValue('discover') ? REQUIRED_OF_REPLICA : REQUIRED

@@ -91,7 +91,7 @@ function httpOptions(): Option[] {
     ),
     new Option(
       '--http-open',
-      'let everybody who reaches the HTTP port do everything, without a warning',
+      'let everybody who reaches the HTTP port do everything, also from other hosts',
     ),
     new Option(
       '--http-host <name>',

@@ -228,16 +228,12 @@ it('programs send a token over a WebSocket, and each command is checked', async 
   await expect(ended).rejects.toThrow('unknown or revoked token')
 })
 
-it('a server warns that everybody may do everything, unless an option says that it is intended', () => {
+it('a server refuses to let other hosts do everything, unless an option says that it is intended', () => {
   const accessAt = (host: string, more = {}) =>
     createHttpSecurity({ cluster: 'x', http: { host, port: 8001 }, ...more }, () => undefined)
       .access
-  expect(accessAt('0.0.0.0')).toEqual({
-    takes: 'nothing',
-    warning: containing(
-      'everybody who reaches http://0.0.0.0:8001 may read, write and administrate',
-    ),
-  })
+  for (const host of ['0.0.0.0', '::', '10.0.0.1', 'store.example'])
+    expect(() => accessAt(host)).toThrow('Add --access-file FILE')
   expect(accessAt('0.0.0.0', { isOpen: true })).toEqual({ takes: 'nothing' })
   expect(accessAt('127.0.0.1')).toEqual({ takes: 'nothing' })
 })

@@ -39,7 +39,7 @@ async function optionsOf(path: string, ...args: string[]) {
 }
 
 describe('the configuration of a replica', () => {
-  const REPLICA = 'data = "data"\nhttp = "0.0.0.0:8001"\ndiscover = "peers"\n'
+  const REPLICA = 'data = "data"\nhttp = "0.0.0.0:8001"\nhttp-open = true\ndiscover = "peers"\n'
   const secret = (): string[] => ['--secret-file', saved('a secret of these specs', 'secret')]
 
   it('needs neither an id nor a port for peers', async () => {
@@ -187,8 +187,9 @@ describe('rxraft config check', () => {
   })
 
   it.each([
-    [['--http=0.0.0.0:7001'], "option '--http' has port 7001, as '--listen' has"],
+    [['--http=0.0.0.0:7001', '--http-open'], "option '--http' has port 7001, as '--listen' has"],
     [[`--member=${A}`, `--member=b${A.slice(1)}`], 'has 127.0.0.1:7001 for both a and b'],
+    [['--http=0.0.0.0:8001'], 'Add --access-file FILE, or --http-open if that is intended'],
   ])('refuses %j, with which no cluster starts', async (flags, error) => {
     const { code, err } = await rxraft('config', 'check', saved(TOML), ...flags)
     expect([code, err]).toEqual([2, expect.stringContaining(error)])
@@ -198,8 +199,14 @@ describe('rxraft config check', () => {
   const secret = () => `--secret-file=${saved('s'.repeat(32))}`
 
   it.each<[() => string[], string]>([
-    [() => ['--http=0.0.0.0:8001', '--join=:8002'], 'cannot reach a at 0.0.0.0:8001'],
-    [() => ['--http=192.0.2.1:8001'], '192.0.2.1, which is no address of this machine'],
+    [
+      () => ['--http=0.0.0.0:8001', '--http-open', '--join=:8002'],
+      'cannot reach a at 0.0.0.0:8001',
+    ],
+    [
+      () => ['--http=192.0.2.1:8001', '--http-open'],
+      '192.0.2.1, which is no address of this machine',
+    ],
     [() => ['--member=a=192.0.2.1:7001,a:8001', secret()], 'look for a at'],
     [() => [`--data=${saved('')}/data`], 'rxraft.toml is a file'],
     [() => ['--existing'], 'needs the data of an earlier start'],
@@ -220,11 +227,12 @@ describe('rxraft config check', () => {
     ['ACCESS', 'did you mean RXRAFT_ACCESS_FILE?'],
     ['CONFIG_FILE', 'did you mean RXRAFT_CONFIG?'],
     ['DATA_DIR', 'did you mean RXRAFT_DATA?'],
-    ['CERTIFICATE', "see 'rxraft serve --help'"],
-  ])('warns that RXRAFT_%s has no effect', async (name, advice) => {
+  ])('refuses the misspelt RXRAFT_%s', async (name, advice) => {
     vi.stubEnv(`RXRAFT_${name}`, 'x')
-    const { err } = await rxraft('config', 'check', saved(TOML))
-    expect(err).toBe(`warning: RXRAFT_${name} has no effect: ${advice}\n`)
+    expect(await rxraft('config', 'check', saved(TOML))).toMatchObject({
+      code: 2,
+      err: expect.stringContaining(`RXRAFT_${name} names no option: ${advice}`) as string,
+    })
   })
 
   it('names a variable with a wrong value', async () => {
@@ -232,12 +240,12 @@ describe('rxraft config check', () => {
     expect((await rxraft('config', 'check', saved(TOML))).err).toContain('error: RXRAFT_HTTP: ')
   })
 
-  it('warns about a misspelt variable, and not about those of Kubernetes', async () => {
-    for (const name of ['HARTBEAT', 'PORT', 'SERVICE_HOST', 'HTTP_PORT_8001_TCP', 'TOKEN'])
+  it('warns about an unknown variable, and not about those of Kubernetes', async () => {
+    for (const name of ['CERTIFICATE', 'PORT', 'SERVICE_HOST', 'HTTP_PORT_8001_TCP', 'TOKEN'])
       vi.stubEnv(`RXRAFT_${name}`, '9')
     expect(await rxraft('config', 'check', saved(TOML))).toMatchObject({
       code: 0,
-      err: 'warning: RXRAFT_HARTBEAT has no effect: did you mean RXRAFT_HEARTBEAT?\n',
+      err: "warning: RXRAFT_CERTIFICATE has no effect: see 'rxraft serve --help'\n",
     })
   })
 })

@@ -40,15 +40,17 @@ export const fromEnvironment = (options: readonly Option[]): Assignment[] =>
     return (isRepeatable(option) ? itemsIn(text) : [text]).map((text) => ({ option, text, origin }))
   })
 
-/**
- * Warns about variables that name no option. They are no errors, because others may use the prefix, too.
- */
-export const misspeltVariables = (options: readonly Option[]): string[] =>
+/** The variables that name no option. Others may use the prefix too, so only one that is close to an option is a mistake. */
+export const unknownVariables = (options: readonly Option[]) =>
   variables().flatMap(({ origin, name }) => {
     if (FOREIGN.test(name) || optionNamed(options, name) !== undefined) return []
     const similar = similarName(options, name)
-    const advice = similar ? `did you mean ${variableOf(similar)}?` : "see 'rxraft serve --help'"
-    return `${origin} has no effect: ${advice}`
+    return similar
+      ? {
+          isMisspelt: true,
+          message: `${origin} names no option: did you mean ${variableOf(similar)}? Correct or remove it`,
+        }
+      : { isMisspelt: false, message: `${origin} has no effect: see 'rxraft serve --help'` }
   })
 
 /** Variables of the client commands, and those that Kubernetes sets for a service such as `rxraft-peers`. */

@@ -211,23 +211,6 @@ export const requests: Remedy[] = [
     },
   },
   {
-    title:
-      'an open port refuses strangers with `--access-file`, and warns no more with `--http-open`',
-    advice: { 'notice http-open': 'use --access-file, or --http-open if that is intended' },
-    async follow() {
-      const { stores, file } = await guarded()
-      const everywhere = `${stores.members('a')} --http ${stores.http('a').replace('127.0.0.1', '0.0.0.0')}`
-      await stores.start('a', everywhere)
-      await stores.logs('a', 'http-open')
-      await stores.start('a', `${everywhere} --access-file ${file}`)
-      await refusal('unauthorized', stores.put('a'))
-      expect(stores.lines('a', 'http-open')).toEqual([])
-      await stores.start('a', `${everywhere} --http-open`)
-      await stores.write('a')
-      expect(stores.lines('a', 'http-open')).toEqual([])
-    },
-  },
-  {
     title: 'a page of another site and another name of the server are allowed by their flags',
     advice: { 'http foreign-page': ['--http-host NAME', '--clients-origin ORIGIN'] },
     async follow() {

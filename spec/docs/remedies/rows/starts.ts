@@ -73,17 +73,17 @@ export const starts: Remedy[] = [
     },
   },
   {
-    title: 'the log of a failed server names a misspelt variable, and the error whose advice helps',
+    title: 'the log of a failed server names an unknown variable, and the error whose advice helps',
     advice: {
       'notice failed': 'stops with exit code 1',
-      'notice unknown-variable': 'did you mean RXRAFT_MAX_VALUE?',
+      'notice unknown-variable': "see 'rxraft serve --help'",
       'error wrong-cluster': 'Correct the option `cluster`',
     },
     async follow() {
       const stores = await Stores.of('a')
       await stores.stop('a')
       const line = ['serve', ...stores.arguments('a', stores.members('a'))]
-      const env = { ...process.env, RXRAFT_MAX_VALEU: '2000', RXRAFT_CLUSTER: 'shop' }
+      const env = { ...process.env, RXRAFT_LARGEST: '2000', RXRAFT_CLUSTER: 'shop' }
       const ended = await outcomeOf(() => program(line, { env }))
       const { stderr } = ended as { stderr: string }
       got('notice failed', copy(/event=failed (.*)/, stderr))
@@ -93,8 +93,8 @@ export const starts: Remedy[] = [
         `${stores.members('a')} --cluster ${copy(/to cluster "(.*?)"/, stderr)}`,
       )
       await stores.haveKey('a')
-      const hint = got('notice unknown-variable', copy(/event=unknown-variable (.*)/, stderr))
-      vi.stubEnv(copy(/did you mean (\w+)/, hint), '2000')
+      got('notice unknown-variable', copy(/event=unknown-variable (.*)/, stderr))
+      vi.stubEnv(copy(/(RXRAFT_MAX_VALUE)/, await typed('serve --help')), '2000')
       onTestFinished(() => void vi.unstubAllEnvs())
       expect(await typed(`config check ${line.slice(1).join(' ')}`)).toMatch(/max-value +2000/)
     },
