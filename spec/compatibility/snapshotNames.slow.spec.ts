@@ -24,6 +24,7 @@ async function count({ raft, file }: typeof present, directory: string, level?: 
     storage: file(directory, small),
     snapshotTailBytes: 0,
     log: false,
+    ...(raft === present.raft && { holdLevel: true }),
   })
   node.connect()
   try {

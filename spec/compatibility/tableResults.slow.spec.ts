@@ -111,7 +111,7 @@ it('the results of 0.4 return, also from the next snapshot, and the seal of leve
     )
     return fill(server).finally(server.stop)
   })
-  const place = () => ({ storage: file(directory, small) })
+  const place = () => ({ storage: file(directory, small), holdLevel: true }) as const
   for (let round = 0; round < 2; round++) {
     const upgraded = start(series, place())
     expectResults(await upgraded.send(session, COMMANDS), series)

@@ -9,6 +9,7 @@ export { Table }
 
 interface Place {
   readonly storage: Storage
+  readonly holdLevel?: true
   readonly id?: string
   readonly members?: readonly string[]
   readonly transport?: Transport

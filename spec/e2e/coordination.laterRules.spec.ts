@@ -9,6 +9,7 @@ import { randomHistory, sessionOf, tickOf, value } from '../extensions/coordinat
 import { eventually } from '../../tools/rig/eventually.ts'
 import type { Library } from '../../tools/rig/released.ts'
 import { itSampled } from '../support/releaseTier.ts'
+import { SETS_WITH_LEVEL } from '../../extensions/coordination/rules.ts'
 import * as today from '../../tools/rig/library.ts'
 import { frozen } from '../support/frozen.ts'
 import { SMALL } from '../support/oldClusters.ts'
@@ -151,9 +152,9 @@ it.each([1, 2])('the rules %i refuse no trace that 101af34 ignores', async (rule
 
 type Node = today.RaftNode<unknown, unknown, unknown, unknown>
 
-function start(library: Library, directory: string, machine: unknown) {
+function start(library: Library, directory: string, machine: unknown, holdLevel = true) {
   const storage = library.file(join(directory, 'log'), SMALL)
-  const node: Node = library.raft({ id: 'a', machine: machine as never, storage, log: false })
+  const node: Node = library.raft({ id: 'a', machine: machine as never, storage, log: false, ...(library === today && { holdLevel }) })
   node.connect()
   if (library === today) onTestFinished(() => node.stop())
   return { node, shop: library.coordinate(node) }
@@ -165,9 +166,9 @@ async function rulesOf(node: Node): Promise<unknown> {
 }
 
 describe.each(['0.2', '101af34', '620b42d'] as const)('coordination of %s', (release) => {
-  it.each(['log', 'snapshot', 'database'])(
-    'switches to the rules 3, and keeps the jobs of its %s',
-    async (kind) => {
+  it.each(['log', 'snapshot', 'database'].flatMap((kind) => [true, false].map((holdLevel) => ({ kind, holdLevel }))))(
+    'switches its rules, and keeps the jobs of its $kind (holdLevel: $holdLevel)',
+    async ({ kind, holdLevel }) => {
       const on = (library: Library, directory: string) =>
         start(
           library,
@@ -178,6 +179,7 @@ describe.each(['0.2', '101af34', '620b42d'] as const)('coordination of %s', (rel
                 driver: 'libsql',
               })
             : library.combine(library.coordination),
+          holdLevel,
         )
       const { directory } = await frozen(
         release,
@@ -191,7 +193,7 @@ describe.each(['0.2', '101af34', '620b42d'] as const)('coordination of %s', (rel
         },
       )
       const { node } = on(today, directory)
-      await eventually(async () => (await rulesOf(node)) === 3)
+      await eventually(async () => (await rulesOf(node)) === (holdLevel ? 3 : SETS_WITH_LEVEL.at(-1)))
       await node.stop()
       const queue = on(today, directory).shop.queue('q')
       expect(await queue.get({ once: 'x' })).toMatchObject({

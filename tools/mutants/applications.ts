@@ -109,6 +109,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
     file: 'lib/protocol/comparison/compare.ts',
     find: 'difference?.isOutvoted === true',
     replace: 'difference?.isOutvoted === false',
+    setting: { spec: 'spec/node/comparison/verify.spec.ts' },
   },
   {
     name: 'repair-with-old-snapshot',

@@ -147,7 +147,7 @@ it.each<[object, string]>([
   [{ voters: '3' }, 'a whole number from 1 to 15'],
   [{ bootstrap: 'false' }, ', or false'],
   [{ bootstrap: 1 }, 'a lookup may show each replica only itself'],
-  [{ voters: 1 }, 'a lookup may show each replica only itself'],
+  [{ voters: 1, bootstrap: { until: '2999-01-01' } }, 'a lookup may show each replica only itself'],
   [{ secret: undefined }, 'openssl rand'],
   [{ secret: 'short' }, 'at least 16'],
   [{ listen: '127.0.0.1:0' }, 'a port from 1'],

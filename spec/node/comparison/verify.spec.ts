@@ -132,7 +132,8 @@ it('a leader resigns if verify is the first to show that it is outvoted', async 
   const a = servers.node('a')
   await servers.settle(a.apply(1))
   await servers.settle(firstValueFrom(a.verify()))
-  servers.pass(2_000)
+  // Any leader that cannot answer passes its leadership on, but only after half a second.
+  servers.pass(300)
   expect([...differing]).toEqual(['a'])
   expect(currentStatus(a)).toMatchObject({ role: 'follower', difference: { isOutvoted: true } })
 })

@@ -104,6 +104,7 @@ export class Journey {
     const machine =
       this.kind === 'reducer' ? reducer(version) : database(library, this.path(id, 'db'), version)
     const node = library.raft({
+      ...(library === today && { holdLevel: true }),
       id,
       members: id === 'b' ? [] : [id],
       machine: machine as ReturnType<typeof reducer>,
