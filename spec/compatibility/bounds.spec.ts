@@ -41,6 +41,7 @@ async function clusterOf07() {
       machine: machineOf(release),
       storage: storages.get(id)!,
       random: () => 'abc'.indexOf(id) / 3,
+      ...(release === NEW && { holdLevel: true }),
     } as never)
     return release.coordinate(node).queue('q')
   }

@@ -67,7 +67,7 @@ const MACHINE = {
   consume: {
     kind: 'service',
     args: (_, handle) => ['mailer', handle],
-    options: { results: true },
+    options: { after: 0, results: true },
     isSerial: true,
     holdsStop: true,
   },

@@ -4,7 +4,7 @@ import type { Files } from './pages.ts'
 
 /** The groups with their folders and pages, in reading order. Other pages of a folder join its last group. */
 const GROUPS = [
-  ['Start', 'guide', 'getting-started concepts'],
+  ['Start', 'guide', 'getting-started concepts guarantees'],
   [
     'State and streams',
     'guide',

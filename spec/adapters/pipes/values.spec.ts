@@ -79,7 +79,7 @@ it('a wrong notice of a storage stops no node', async () => {
 })
 
 it.each(['storage', 'transport'])('a %s that is no operator is named', async (option) => {
-  const node = raft({ id: 'a', machine: sum, log: false, [option]: memory, storage: memory() })
+  const node = raft({ id: 'a', machine: sum, log: false, storage: memory(), [option]: memory })
   const end = lastValueFrom(node.role$)
   node.connect()
   await expect(end).rejects.toThrow(`the ${option} has returned a function, not an Observable`)

@@ -157,7 +157,7 @@ describe('follow', () => {
   it('errors at a witness, and refuses wrong options', () => {
     const { servers, a } = bank({ witnesses: ['c'] })
     expect(collect(servers.node('c').follow())).toEqual([expect.any(NoState)])
-    for (const options of [{ from: 1 }, { after: -1 }, { after: '1' }, 5]) {
+    for (const options of [{ from: 1 }, { after: -1 }, { after: 'one' }, 5]) {
       expect(() => a.follow(options as never)).toThrow(ConfigError)
     }
   })
@@ -295,7 +295,10 @@ describe('a durable machine', () => {
     await server.append('x')
     const { node } = server
     const seen = [collect(node.follow({ query: 'list' }), brief), collect(node.liveQuery('list'))]
-    expect(collect(node.follow())).toEqual([{ type: 'reset', index: node.history(1)[0]!.index }])
+    const { index } = node.history(1)[0]!
+    expect(collect(node.follow())).toEqual([
+      { type: 'reset', index, cursor: cursorAt(node, index) },
+    ])
     await server.append('y')
     expect(seen).toEqual([
       ['="x"', append('y')],
