@@ -39,7 +39,7 @@ async function optionsOf(path: string, ...args: string[]) {
 }
 
 describe('the configuration of a replica', () => {
-  const REPLICA = 'data = "data"\nhttp = "0.0.0.0:8001"\nhttp-open = true\ndiscover = "peers"\n'
+  const REPLICA = 'data = "data"\nhttp = "127.0.0.1:8001"\ndiscover = "peers"\n'
   const secret = (): string[] => ['--secret-file', saved('a secret of these specs', 'secret')]
 
   it('needs neither an id nor a port for peers', async () => {

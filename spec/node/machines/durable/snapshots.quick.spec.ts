@@ -17,5 +17,5 @@ it('a snapshot while the database saves a failure covers only what the node has 
   const { appliedIndex } = await firstValueFrom(a.node.status$)
   a.node.submit(append('y'), { applied: noop, failed: noop })
   await servers.advance(50)
-  expect(await servers.settle(a.node.promises.snapshot())).toBe(appliedIndex)
+  expect(await servers.settle(firstValueFrom(a.node.snapshot()))).toBe(appliedIndex)
 })
