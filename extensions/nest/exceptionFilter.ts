@@ -8,7 +8,7 @@ import {
 } from '@nestjs/common'
 import { BaseExceptionFilter, HttpAdapterHost } from '@nestjs/core'
 import { CommandFailed, ConfigError, InvalidCommand, messageOf, RaftError } from 'rxraft'
-import { printable } from 'rxraft/internal'
+import { describeThrown, printable } from 'rxraft/internal'
 
 /** The statuses that do not follow from `outcome` and `retryable`. */
 const STATUSES: Readonly<Record<string, number>> = {
@@ -75,8 +75,9 @@ export class RaftExceptionFilter implements ExceptionFilter<RaftError> {
     const response = host.switchToHttp().getResponse<unknown>()
     const body = bodyOf(error)
     const status = body.statusCode
-    if (status >= 500)
-      this.logger.error(printable(`a request fails with ${status}: ${String(error)}`))
+    // That message repeats the error of a handler, which can quote the job.
+    const reason = error.code === 'job-failed' ? describeThrown(error) : String(error)
+    if (status >= 500) this.logger.error(printable(`a request fails with ${status}: ${reason}`))
     if (status === 503 && !httpAdapter.isHeadersSent(response))
       httpAdapter.setHeader(response, 'Retry-After', '1')
     new BaseExceptionFilter(httpAdapter).catch(new HttpException(body, status), host)

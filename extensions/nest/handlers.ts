@@ -1,7 +1,7 @@
 import { Logger } from '@nestjs/common'
 import { noop, tap, type Observable } from 'rxjs'
-import { ConfigError, messageOf, partsOf } from 'rxraft'
-import { printable } from 'rxraft/internal'
+import { ConfigError, partsOf } from 'rxraft'
+import { describeThrown, printable } from 'rxraft/internal'
 import { checkCoordination, type AttemptResult } from 'rxraft/coordination'
 import type { Handler } from './discover.ts'
 import { combinedOf, type Server } from './server.ts'
@@ -55,23 +55,8 @@ function logFailures({ name, place }: Handler) {
   return tap(({ id, state, error }: AttemptResult<unknown, unknown>) => {
     if (state === 'done' || state === 'lost') return
     const outcome = state === 'failed' ? 'has failed' : 'runs again'
-    logger.error(printable(`job ${id} of ${name} ${outcome}: ${messageOf(error)}`), stackOf(error))
+    logger.error(printable(`job ${id} of ${name} ${outcome}: ${describeThrown(error)}`))
   })
-}
-
-/** A stack repeats the message, which may quote a user. Only its frames begin a line. */
-function stackOf(error: unknown): string | undefined {
-  try {
-    const message = messageOf(error)
-    const stack = (error as Error).stack?.replace(message, () => printable(message))
-    return stack
-      ?.split(/\n(?= +at )/)
-      .map((line) => printable(line))
-      .join('\n')
-  } catch {
-    // A handler can throw any value.
-    return undefined
-  }
 }
 
 /** The whole of a combined machine would also show the commands of coordination. */

@@ -33,7 +33,7 @@ describe('a decorated method', () => {
     })
     await expect.poll(() => dues.length).toBeGreaterThan(1)
     expect(dues[1]).toBe(dues[0])
-    expect(lines).toContain('job 1 of report runs again: no ink')
+    expect(lines).toContainEqual(expect.stringMatching(/^job 1 of report runs again: Error in /))
     expect((await coordinator.overview()).schedules).toMatchObject([{ timeZone: 'Europe/Berlin' }])
   })
 
@@ -74,7 +74,8 @@ describe('a decorated method', () => {
     await coordinator.queue('replaced').add(3)
     expect([await run('double'), await run('add')]).toEqual([6, 13])
     await expect(run('fail')).rejects.toThrow('no paper')
-    expect(lines).toContainEqual(expect.stringMatching(/^job \d+ of fail has failed: no paper$/))
+    expect(lines).toContainEqual(expect.stringMatching(/^job \d+ of fail has failed: Error in /))
+    expect(lines.join()).not.toContain('no paper')
     expect(await coordinator.queue('replaced').jobs('waiting')).toHaveLength(1)
   })
 
@@ -125,7 +126,8 @@ describe('a decorated method', () => {
     module.useLogger({ log() {}, warn() {}, error })
     for (const i of thrown.keys()) await coordinator.queue('fail').add(i, { attempts: 1 })
     await expect.poll(() => logged).toHaveLength(thrown.length)
-    expect(logged[0]).toMatch(/user\\n\[Nest.*\n.*\n +at .*handlers\.spec/)
+    expect(logged[0]).toMatch(/Error in .*handlers\.spec/)
+    expect(logged.join()).not.toContain('no such user')
     for (const entry of logged) expect(entry).not.toMatch(/^\[Nest/m)
     expect(logged.join()).not.toContain('\x1b')
   })
@@ -151,7 +153,7 @@ describe('a decorated method', () => {
     await node.apply(['other', { type: 'add' }] as never)
     await node.apply({ type: 'add' })
     await expect.poll(() => seen).toEqual({ main: [{ type: 'add' }, { type: 'add' }], other: [1] })
-    expect(lines).toContainEqual(expect.stringMatching(/^the consumer.*no line/))
+    expect(lines).toContainEqual(expect.stringMatching(/^the consumer.*Error in Outbox/))
   })
 })
 
