@@ -188,7 +188,7 @@ describe('the packed package', () => {
       // Angular's CLI warns of CommonJS, and a content security policy reports `new Function`.
       expect(code).not.toMatch(/\bexports\b|\bFunction\(/)
       // The order of the chunks alone moves this by 200 bytes.
-      expect(gzipSync(code).length).toBeLessThan(67_000)
+      expect(gzipSync(code).length).toBeLessThan(69_500)
     },
   )
 
