@@ -74,7 +74,7 @@ export const MAX_ERROR_LENGTH = 2000
 export const callable = expecting('a function', (value) => typeof value === 'function')
 const MAX_NAME_LENGTH = 1024
 export const name = text(1, MAX_NAME_LENGTH)
-export const count = whole(0, Number.MAX_SAFE_INTEGER)
+const count = whole(0, Number.MAX_SAFE_INTEGER)
 export const sessionTimeout = whole(10, 3_600_000)
 const positive = whole(1, Number.MAX_SAFE_INTEGER)
 const bytes = expecting(

@@ -75,5 +75,5 @@ function checkRight(right: Right, need: Need): void {
 }
 
 /** Whether the client runs on this machine. */
-export const isLocal = ({ remoteAddress = '', localAddress }: Socket): boolean =>
+const isLocal = ({ remoteAddress = '', localAddress }: Socket): boolean =>
   remoteAddress === localAddress || /^(::ffff:)?127\.|^::1$/.test(remoteAddress)

@@ -32,11 +32,11 @@ export function withQueueOptions(
     queue.limit = typeof limit === 'number' ? undefined : { per: limit.per, max: limit.max }
   const before = queue.retention ?? { ...command.retention, keep: command.keep }
   const options = { ...optionsBehind(before), ...named }
-  return {
-    ...command,
+  // A spread would give each copy a shape of its own, because a command may lack these fields.
+  return Object.assign({}, command, {
     keep: options.keep ?? DEFAULT_KEEP,
     retention: retentionOf(options),
     onceFor: queue.onceFor ?? DEFAULT_ONCE_FOR,
     limit: queue.limit,
-  }
+  })
 }

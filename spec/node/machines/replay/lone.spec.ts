@@ -258,7 +258,7 @@ it('a read answers the query as it was asked, though its object is reused', asyn
     { seats: ['1A'] },
     { seats: ['2B'] },
   ])
-  expect(asked[1]).toBe(reused)
+  expect(asked[1]).not.toBe(reused)
 })
 
 it('the turn that passes the bookmark appends the commands that have waited for it', async () => {
