@@ -5,10 +5,8 @@ import {
   endWith,
   finalize,
   first,
-  from,
   ignoreElements,
   interval,
-  isObservable,
   map,
   merge,
   Subject,
@@ -20,6 +18,7 @@ import {
   type Observable,
   type SchedulerLike,
 } from 'rxjs'
+import { endOfPromise, lazyWorkOf } from '../../lib/support/lazyWork.ts'
 import { ConfigError, messageOf } from '../../lib/protocol/errors.ts'
 import type { Millis } from '../../lib/protocol/types.ts'
 import type { Reporting } from '../notices/notices.ts'
@@ -310,8 +309,9 @@ export function endOf(
   begun: { kind: TaskKind },
   scheduler: SchedulerLike,
 ): Observable<unknown> {
-  if (isObservable(result)) return result
+  const lazy$ = lazyWorkOf(result)
+  if (lazy$ !== undefined) return lazy$
   begun.kind = has(result, 'then') ? 'promise' : 'server'
-  if (begun.kind === 'promise') return from(result as PromiseLike<unknown>)
+  if (begun.kind === 'promise') return endOfPromise(result as PromiseLike<unknown>)
   return isServer(result) ? whenClosed(result, scheduler) : EMPTY
 }

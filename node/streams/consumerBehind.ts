@@ -21,7 +21,7 @@ export class ConsumerBehind extends RaftError {
       (lacks === 'entries'
         ? `the consumer "${consumer}" needs the entries ${position + 1} to ${after}, which this server has compacted: `
         : `the consumer "${consumer}" needs the results of the entries ${position + 1} to ${after}, which this server has not kept: `) +
-        `transfer the leadership to a server that has them, or give them up with the option { after: ${after} }` +
+        `transfer the leadership if another server still has them, or give them up with the option { after: ${after} }` +
         (isNew
           ? ". A new consumer can begin with { after: 'now' }"
           : ` or with node.promises.resumeConsumer('${consumer}', { skip: ${after} })`),

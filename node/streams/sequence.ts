@@ -1,6 +1,7 @@
-import { EMPTY, from, isObservable, NEVER, Observable, takeUntil } from 'rxjs'
+import { EMPTY, NEVER, Observable, takeUntil } from 'rxjs'
 import { isPromise } from '../machines/durable/tasks.ts'
 import { captureContext, inOwnContext, type InContext } from '../../lib/support/asyncContext.ts'
+import { endOfPromise, lazyWorkOf } from '../../lib/support/lazyWork.ts'
 
 /** Like an async function. It yields an Observable to wait for its end, so it also runs in virtual time. */
 export type Sequence<T = void> = Generator<Observable<unknown>, T, unknown>
@@ -10,13 +11,13 @@ export function* lastOf<T>(source$: Observable<T>): Sequence<T> {
   return (yield source$) as T
 }
 
-/** Calls a handler, and waits for its result, if that is a promise or an Observable, or until `until$` emits. */
+/** Calls a handler, and waits for the work that it returns, or until `until$` emits. */
 export function* settled(handle: () => unknown, until$: Observable<unknown> = NEVER): Sequence {
   // A new step has a new context, without what the last handler has entered.
   yield EMPTY
   const returned = handle()
-  if (isObservable(returned) || isPromise(returned))
-    yield abortable(from(returned)).pipe(takeUntil(until$))
+  const work$ = lazyWorkOf(returned) ?? (isPromise(returned) ? endOfPromise(returned) : undefined)
+  if (work$ !== undefined) yield abortable(work$).pipe(takeUntil(until$))
 }
 
 /** Aborted work has no outcome, so a teardown that throws counts no more than a promise that rejects. */

@@ -45,6 +45,7 @@ it.each<
         random,
         storage: storages.get(id)!,
         fingerprintEntries: 16,
+        ...(release === NEW && { holdLevel: true }),
       })
       const queue = release.coordinate(node).queue<number>('q')
       record(queue.work(({ value, due }) => runs[value]?.push(+due!), { concurrency: 9 }))

@@ -2,7 +2,7 @@ import type { Subscription } from 'rxjs'
 import { Timeout } from 'rxraft'
 import { JobFailed, RetryLater } from '../errors.ts'
 import type { Report, TakenJob } from '../protocol.ts'
-import { isObservable, type Work } from './calls.ts'
+import type { Work } from './calls.ts'
 import type { InContext } from './context.ts'
 import { describeError, failureOf, unlessThrows } from './failure.ts'
 import type { Link } from './link.ts'
@@ -130,16 +130,14 @@ export class Attempt<T, R> implements ClaimObserver {
     })
   }
 
-  #startRun(call = (): Work<R> => this.#callHandler()): void {
+  #startRun(): void {
     let last: R | undefined
     this.#run = new Run()
-    this.#run.start(call, {
+    this.#run.start(() => this.#callHandler(), {
       next: (value) => (last = value),
       error: (error: unknown) => this.#fail(error),
       complete: () => this.#succeed(last),
-      // An Observable can be no result, so that of an async handler is work that has not begun.
-      resolve: (value) =>
-        isObservable(value) ? this.#startRun(() => value) : this.#succeed(value),
+      resolve: (value) => this.#succeed(value),
     })
   }
 

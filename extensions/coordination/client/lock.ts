@@ -9,10 +9,11 @@ import {
   type Subscriber,
 } from 'rxjs'
 import { Stopped } from 'rxraft'
+import { isAnyObservable } from 'rxraft/internal'
 import * as check from '../checks.ts'
 import { ClaimLost, LockBusy } from '../errors.ts'
 import type { LockInfo, LockKind } from '../protocol.ts'
-import { failOnAbort, isObservable, untilAborted, type AbortOptions, type Work } from './calls.ts'
+import { failOnAbort, untilAborted, type AbortOptions, type Work } from './calls.ts'
 import { captureContext, inSubscriberContext } from './context.ts'
 import type { Link } from './link.ts'
 import { isAsyncGenerator, Run, type RunObserver } from './run.ts'
@@ -105,7 +106,7 @@ export function createLock(context: LockContext): Lock {
       const whole = (held: Held): Work<T> => {
         const result: unknown = work(held)
         return (
-          isObservable(result) || isAsyncGenerator(result) ? result : Promise.resolve(result)
+          isAnyObservable(result) || isAsyncGenerator(result) ? result : Promise.resolve(result)
         ) as Work<T>
       }
       return lastValueFrom(holdCold(whole, options), { defaultValue: undefined })

@@ -1,4 +1,5 @@
 import { noop, type Observer, type Subscription } from 'rxjs'
+import { lazyWorkOf } from 'rxraft/internal'
 import { streamOf, type Work } from './calls.ts'
 
 export interface RunObserver<T> extends Observer<T> {
@@ -50,13 +51,21 @@ export class Run<T> {
     if (stream === undefined) {
       if (!isThenable(work)) return this.#end()?.resolve(work as T)
       this.#promise = Promise.resolve(work as PromiseLike<T>)
-      return void this.#promise.then((value) => this.#end()?.resolve(value), error)
+      return void this.#promise.then((value) => this.#onResolved(value), error)
     }
     this.#subscription = stream.subscribe({
       next: (value) => this.#observer?.next(value),
       error,
       complete: () => this.#end()?.complete(),
     })
+  }
+
+  /** An async function can return work that has not begun, which is no result. */
+  #onResolved(value: T): void {
+    const observer = this.#end()
+    if (observer === undefined) return
+    if (lazyWorkOf(value) === undefined) observer.resolve(value)
+    else this.start(() => value, observer)
   }
 
   #end(): RunObserver<T> | undefined {

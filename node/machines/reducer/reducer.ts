@@ -26,6 +26,8 @@ function check(returned: unknown): void {
     PromiseLike<unknown> & Iterable<unknown>
   >
   if (typeof then === 'function') {
+    // Its rejection would end the process, and again at each replay of this command.
+    if (returned instanceof Promise) returned.catch(() => undefined)
     throw new TypeError(
       'apply is async, but must return [state, result] at once: do slow work before you propose the command, and put its result into the command',
     )

@@ -111,7 +111,7 @@ export const consumers: Remedy[] = [
   {
     title: 'a consumer that is behind loses nothing under a leader that has its commits',
     advice: {
-      'error consumer-behind': 'transfer the leadership to a server that has them',
+      'error consumer-behind': 'transfer the leadership if another server still has them',
       'notice consumer-behind': 'transfer the leadership',
     },
     async follow() {
