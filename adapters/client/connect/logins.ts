@@ -70,8 +70,8 @@ export class Logins {
   /** No server can be reached, or all refuse. The next attempt may come so late that it has the cookie of another user. */
   missed(): void {
     const present = this.#present
-    const hasOwnToken = this.canRenew && (this.#latest === undefined || present.token !== undefined)
-    if (present.proof !== undefined || hasOwnToken) return
+    const needsNoCookies = this.canRenew && (this.#latest === undefined || present.isNamed === true)
+    if (present.proof !== undefined || needsNoCookies) return
     this.#present = { ...present }
     present.proof = UNSEEN
   }

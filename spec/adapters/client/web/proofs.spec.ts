@@ -74,6 +74,9 @@ const changed = (words: string, outcome = 'none'): unknown =>
 const NAME_IT = 'checkRequest return { user: id }'
 const ann = { cookie: 'id=ann-1; ad=1' }
 const bob = { cookie: 'id=bob-1; ad=1' }
+const app = { token: jwt({ sub: 'webapp' }) }
+const advised: Setup['userOf'] = (_, claims) =>
+  claims.sub && JSON.stringify([claims['iss'], claims.sub])
 const named = { isNamed: true }
 const withNonce = (nonce: number) => ({ token: jwt({ sub: 'ann', nonce }) })
 
@@ -96,9 +99,38 @@ it.each<[string, Credentials, Credentials, Setup, unknown]>([
   [
     'a renewed JWT beside another cookie',
     { token: TOKENS.JWT('ann'), ...ann },
-    { token: TOKENS.JWT('ann') },
+    { token: TOKENS.JWT('ann'), ...bob },
+    {},
+    changed('cookies'),
+  ],
+  [
+    'a renewed JWT beside the same cookie',
+    { token: TOKENS.JWT('ann'), ...ann },
+    { token: TOKENS.JWT('ann'), ...ann },
     {},
     'ann',
+  ],
+  [
+    'the same JWT beside another cookie',
+    { ...app, ...ann },
+    { ...app, ...bob },
+    {},
+    changed('cookies'),
+  ],
+  ['a constant JWT beside another cookie', ann, bob, app, changed('cookies')],
+  [
+    'another cookie beside a user whom userOf names',
+    { token: TOKENS.JWT('ann'), ...ann },
+    { token: TOKENS.JWT('ann') },
+    { userOf: advised },
+    'ann',
+  ],
+  [
+    'the same subject of another issuer, with the advised line',
+    { token: jwt({ sub: 'ann', iss: 'a' }) },
+    { token: jwt({ sub: 'ann', iss: 'b' }) },
+    { userOf: advised },
+    changed('another user'),
   ],
   [
     'another claim',
@@ -106,16 +138,10 @@ it.each<[string, Credentials, Credentials, Setup, unknown]>([
     withNonce(2),
     {},
     changed(
-      '"nonce" of the token differs. If the user is the same, add to connect(): userOf: (_, claims) => claims.sub',
+      '"nonce" of the token differs. Only if neither that claim nor a cookie changes in whose name or where a command runs, add to connect(): userOf: (_, claims) => claims.sub && JSON.stringify([claims.iss, claims.sub])',
     ),
   ],
-  [
-    'another claim, with that line',
-    withNonce(1),
-    withNonce(2),
-    { userOf: (_, claims) => claims.sub },
-    'ann',
-  ],
+  ['another claim, with that line', withNonce(1), withNonce(2), { userOf: advised }, 'ann'],
   [
     'a userOf that the server contradicts',
     { token: 'ann-1' },
@@ -162,17 +188,24 @@ it('a command after reconnect() goes with a token that is given only once', asyn
 })
 
 it.each([
-  ['fails with cookies', bob.cookie, changed('had not been connected')],
-  ['is sent without', '', undefined],
-])('a command that has waited through a failed first attempt %s', async (_, cookie, end) => {
-  const { site, world } = await open({})
-  world.isDown = true
-  const page = site.client({}, undefined, () => (world.isDown ? ann.cookie : cookie))
-  const waiting = page.apply({ type: 'save' }).catch((error: unknown) => error)
-  await site.pass(500)
-  world.isDown = false
-  expect(await site.settle(waiting)).toEqual(end)
-})
+  ['fails with cookies', bob.cookie, {}, changed('had not been connected')],
+  ['fails with cookies beside a JWT', bob.cookie, app, changed('had not been connected')],
+  ['is sent without', '', {}, undefined],
+  ['is sent with only a JWT', '', app, 'webapp'],
+])(
+  'a command that has waited through a failed first attempt %s',
+  async (_, cookie, { token }: Credentials, end) => {
+    const { site, world } = await open({})
+    world.isDown = true
+    const page = site.client(token ? { token: () => token } : {}, undefined, () =>
+      world.isDown ? ann.cookie : cookie,
+    )
+    const waiting = page.apply({ type: 'save' }).catch((error: unknown) => error)
+    await site.pass(500)
+    world.isDown = false
+    expect(await site.settle(waiting)).toEqual(end)
+  },
+)
 
 it('a check that names no user refuses the client', async () => {
   expect((await open({}, named)).atFirst).toMatchObject({ name: 'AuthenticationFailed' })
