@@ -15,6 +15,9 @@ const [MAX_ITEMS, MAX_BYTES] = [65_536, 1_024]
 
 const ERROR_FIELDS = ['name', 'message', 'cause', 'stack']
 
+/** Firefox, Safari and Bun keep a part of the stack in these fields. */
+const PLACE_OF_ERROR = /^(fileName|sourceURL|(line|column)(Number)?|original(Line|Column))$/
+
 /** A quick test for the usual object, which has `count` enumerable fields. */
 export const hasOnlyFields = (value: object, count: number): boolean =>
   Object.getOwnPropertyNames(value).length === count && !hasSymbols(value)
@@ -67,12 +70,21 @@ function namedField(value: object): string | undefined {
   if (Array.isArray(value))
     return value.length > MAX_ITEMS ? undefined : Object.keys(value).find(isName)
   if (isInstance(value, String)) return undefined
-  if (isInstance(value, Error)) return Object.keys(value).find((it) => !ERROR_FIELDS.includes(it))
+  if (isInstance(value, Error)) return extraFieldOf(value)
   if (!ArrayBuffer.isView(value) || !('subarray' in value)) return Object.keys(value)[0]
   const bytes = value as Uint8Array
   const isBare = util ? util.isDeepStrictEqual(bytes, bareViewOf(bytes)) : bytes.length > MAX_BYTES
   return isBare ? undefined : Object.keys(bytes).find(isName)
 }
+
+/** Some are not enumerable, such as the `errors` of an `AggregateError`. */
+const extraFieldOf = (error: Error): string | undefined =>
+  Object.getOwnPropertyNames(error).find(
+    (key) =>
+      !ERROR_FIELDS.includes(key) &&
+      (isEnumerable(error, key) ||
+        (!PLACE_OF_ERROR.test(key) && hasData(Object.getOwnPropertyDescriptor(error, key)))),
+  )
 
 const bareViewOf = (bytes: Uint8Array): object =>
   Object.setPrototypeOf(bytes.subarray(), prototypeOf(bytes)) as object

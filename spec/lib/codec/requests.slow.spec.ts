@@ -94,6 +94,8 @@ const REFUSED: readonly (readonly [string, unknown, string])[] = [
   ['a field of a long Buffer', Object.assign(Buffer.alloc(9_999), { user: 1 }), '.user'],
   ['a field of an array with a hole', Object.assign(new Array(1), { user: 1 }), '.user'],
   ['a field of an error', Object.assign(new Error('late'), { code: 7 }), '.code'],
+  ['an AggregateError', new AggregateError([new Error('a')]), '.errors'],
+  ['such a cause', new Error('late', { cause: new AggregateError([1]) }), '.cause.errors'],
   ['a cycle', cycle(), '.self'],
 ]
 
