@@ -54,8 +54,10 @@ export class ResultNotStored extends RaftError {
   readonly code = 'result-not-stored'
 
   constructor(queue: string, id: number, reason: string) {
+    // The codec calls each value a command.
+    const why = reason.replace(/^(\w+: )command\b/, '$1result')
     super(
-      `job ${id} of the queue ${JSON.stringify(queue)} is done, but its result could not be stored (${reason}): let the handler return plain data, or store the result elsewhere and return its id`,
+      `job ${id} of the queue ${JSON.stringify(queue)} is done, but its result could not be stored (${why}): let the handler return plain data, or store the result elsewhere and return its id`,
     )
   }
 }

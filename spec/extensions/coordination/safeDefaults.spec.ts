@@ -101,6 +101,11 @@ describe('the result of a job', () => {
     expect(await resultOf(handle)).toBeInstanceOf(ResultNotStored)
   })
 
+  it('is called a result in the path of its error', async () => {
+    const error = Object.assign(new Error('late'), { code: 7 })
+    expect(String(await resultOf(() => ({ error })))).toContain(': result.error.code: ')
+  })
+
   it('has the form of the result of a lock', () => {
     const { a, pass } = createWorld()
     const held = [() => [1, 2], () => other.of(1, 2)].map((work) =>
