@@ -18,7 +18,7 @@ import { expecting } from '../checks.ts'
 import { JobFailed, RetryLater } from '../errors.ts'
 import { UnfitResult, type Job } from './attempt.ts'
 import { warnOnce } from './options.ts'
-import { buffersIn, restoreBuffers, THREAD_VALUES, type Marked } from './threadValues.ts'
+import { buffersIn, restoreMarked, THREAD_VALUES, type Marked } from './threadValues.ts'
 
 /** In a variable, so that bundlers leave the optional package alone. */
 const POOL_PACKAGE = 'tinypool'
@@ -133,7 +133,7 @@ async function runInThread(
   let badProgress: { readonly error: unknown } | undefined
   port1.on('message', (message: (Outcome | { progress: unknown }) & Marked) => {
     try {
-      restoreBuffers(message)
+      restoreMarked(message)
       if ('progress' in message) progress(message.progress)
       else outcome = message
     } catch (error) {
