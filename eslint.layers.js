@@ -251,7 +251,6 @@ export const layers = [
   adapters(['adapters/core.ts'], BASE),
   // A machine in a worker thread loads the application's module, and encodes its messages.
   adapters(['adapters/machine/sqlite/worker.ts'], [...ADAPTER_VALUES, 'url']),
-  adapters(['adapters/machine/sqlite/thread/messages.ts'], [...ADAPTER_VALUES, './lib/codec.ts']),
   imports(
     ['adapters/machine/drizzle*.ts', 'adapters/machine/drizzle*/'],
     ['./adapters/machine/drizzle*', 'drizzle-orm*', 'rxraft*'],

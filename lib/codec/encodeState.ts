@@ -11,9 +11,13 @@ import type { Detach } from './tables.ts'
 import { hasLoneSurrogate } from './utf8.ts'
 import { Writer } from './writer.ts'
 
-/** Returns bytes that are valid until the next call of any encoder. */
-export function encodeState(value: unknown, detach?: Detach): Uint8Array {
-  return packWhole(value) ?? writeInParts(value, detach)
+/** Returns bytes that are valid until the next call of any encoder. `jsons` has known results of `toJSON`. */
+export function encodeState(
+  value: unknown,
+  detach?: Detach,
+  jsons?: Map<object, unknown>,
+): Uint8Array {
+  return packWhole(value) ?? writeInParts(value, detach, jsons)
 }
 
 /** Whether there is memory to pack so many bytes and objects. */
@@ -27,9 +31,13 @@ export function packWhole(value: unknown, fits: Fits = () => true): Uint8Array |
   return hasRepeats ? packWithPointers(fitted) : pack(fitted, 'state')
 }
 
-function writeInParts(value: unknown, detach: Detach | undefined): Uint8Array {
+function writeInParts(
+  value: unknown,
+  detach: Detach | undefined,
+  jsons: Map<object, unknown> | undefined,
+): Uint8Array {
   const pointers = new Pointers()
-  const bytes = new Writer('state', 'state', undefined, pointers, detach).write(value)
+  const bytes = new Writer('state', 'state', undefined, pointers, detach, jsons).write(value)
   return pointers.numbering()(bytes)
 }
 

@@ -13,6 +13,9 @@ const util = globalThis.process?.getBuiltinModule?.('node:util')
 /** To look for named fields takes a copy of an array, and in a browser a string for each byte. */
 const [MAX_ITEMS, MAX_BYTES] = [65_536, 1_024]
 
+/** The codec writes their content, even if they have a `toJSON`. */
+export const CONTAINERS = [Array, Map, Set, Date, ArrayBuffer]
+
 const ERROR_FIELDS = ['name', 'message', 'cause', 'stack']
 
 /** Firefox, Safari and Bun keep a part of the stack in these fields. */
@@ -126,6 +129,8 @@ function classOf(prototype: object | null): ClassFacts {
 function inheritedLoss(prototype: object, isContainer: boolean): Loss | undefined {
   for (const [key, field] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
     if (!hasData(field) || (isContainer && ERROR_FIELDS.includes(key))) continue
+    // The copy of a result from a thread has a getter in the place of a private field.
+    if (key.startsWith('#')) return { key, what: 'a private field' }
     return { key, what: field.get ? 'a getter of a class' : 'an inherited field' }
   }
   // Only the source of a class shows its private fields.

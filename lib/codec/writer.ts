@@ -6,7 +6,7 @@ import { EXT, FORM, MAX_DEPTH, MAX_HOLES, type Purpose, type RequestForm } from 
 import { BEFORE_MAP, listHead, mapHead, tag, u32 } from './heads.ts'
 import { objectLeaf, primitiveLeaf, roughBytes, UNFIT } from './leaves.ts'
 import { keepsAllData } from './level.ts'
-import { changeOf, hasJson, lossOf, lossOfClass } from './losses.ts'
+import { changeOf, CONTAINERS, hasJson, lossOf, lossOfClass } from './losses.ts'
 import { checkMemory, limit, ownMemory, tooLarge } from './memory.ts'
 import { offsetOf, pack, Raw, type Append, type Place } from './msgpackr.ts'
 import { lost, notReplicable, tooDeep, type OpenContainer } from './openContainer.ts'
@@ -281,7 +281,7 @@ const isWrittenAsJson = (value: object): boolean =>
   hasJson(value) &&
   !isPlainObject(value) &&
   !ArrayBuffer.isView(value) &&
-  ![Array, Map, Set, Date, ArrayBuffer].some((type) => isInstance<object>(value, type))
+  !CONTAINERS.some((type) => isInstance<object>(value, type))
 
 function nameOf(value: object): string {
   const name = Object.prototype.toString.call(value).slice('[object '.length, -1)

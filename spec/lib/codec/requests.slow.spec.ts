@@ -8,6 +8,8 @@ import { defineMachine, type NodeOf } from 'rxraft'
 import { connect } from 'rxraft/client'
 import { serveClients } from 'rxraft/client/server'
 import { replicaInMemory } from 'rxraft/replica'
+import { decode, encodeResults } from '../../../adapters/machine/sqlite/thread/messages.ts'
+import { message } from '../../../lib/codec.ts'
 import { handleOf } from '../../extensions/thread/inProcess.ts'
 import { ALLOW_ALL } from '../../support/allowAll.ts'
 import { HIDING_PLACES, KEPT_PLACES, LOST_PLACES } from '../../support/hidingPlaces.ts'
@@ -46,6 +48,20 @@ class Money {
 class Price extends Money {
   toJSON(): string {
     return String(this)
+  }
+}
+
+class Wallet {
+  toJSON(): object {
+    return { money: new Money() }
+  }
+}
+
+class Order {
+  readonly prices = [1]
+
+  get total(): number {
+    return this.prices.length
   }
 }
 
@@ -104,18 +120,23 @@ type Target = Pick<NodeOf<typeof machine>, 'apply' | 'read' | 'liveQuery'>
 const targets: Record<string, Target> = {}
 const endings: (() => unknown)[] = []
 
-beforeAll(async () => {
-  const start = () => replicaInMemory({ machine, directory: '', log: false } as never)
-  const [node, inThread] = [await start(), await start()]
-  const thread = handleOf(inThread, { machine }).node
+async function clientOf(node: Parameters<typeof serveClients>[0]) {
   const options = { cluster: 'shop', listen: '127.0.0.1:0', allow: ALLOW_ALL }
   const notices$ = serveClients(node, options).pipe(share())
   const listening = firstValueFrom(notices$)
   notices$.subscribe()
   const client = connect({ cluster: 'shop', servers: [/\S+$/.exec((await listening).message)![0]] })
-  Object.assign(targets, { node, thread, client })
+  endings.push(() => client.close())
+  return client
+}
+
+beforeAll(async () => {
+  const start = () => replicaInMemory({ machine, directory: '', log: false } as never)
+  const [node, inThread] = [await start(), await start()]
+  const thread = handleOf(inThread, { machine }).node
+  const client = await clientOf(node)
+  Object.assign(targets, { node, thread, client, 'client of a thread': await clientOf(thread) })
   endings.push(
-    () => client.close(),
     () => node.stop(),
     () => thread.stop(),
   )
@@ -171,8 +192,23 @@ it.each(['node', 'thread'])('the query of follow is plain data on a %s', async (
   expect(await firstValueFrom(follow(new Price()))).toMatchObject({ state: ["'500'", '500'] })
 })
 
-it('a client gets no result whose class keeps data from the codec', async () => {
-  const client = targets['client']!
-  await expect(client.read({ type: 'money' })).rejects.toThrow('answer[0].#cents')
-  await expect(client.apply({ type: 'money' })).rejects.toMatchObject({ name: 'ResultLost' })
+it.each(['client', 'client of a thread'])(
+  'a %s gets no result whose class keeps data from the codec',
+  async (where) => {
+    const client = targets[where]!
+    await expect(client.read({ type: 'money' })).rejects.toThrow(
+      'answer[0].#cents: a private field',
+    )
+    await expect(client.apply({ type: 'money' })).rejects.toMatchObject({ name: 'ResultLost' })
+  },
+)
+
+it.each([
+  ['a private field', [new Money()], 'answer[0].#cents: a private field'],
+  ['one behind toJSON', new Wallet(), 'answer.money.#cents: a private field'],
+  ['one in a Map', new Map([['a', new Money()]]), 'answer.get("a").#cents: a private field'],
+  ['a getter', new Order(), 'answer.total: a getter'],
+])('a result from the thread of SQLite is refused with %s', (_, result, words) => {
+  const [[copy]] = decode(encodeResults([{ ok: true, result }])) as [[unknown]]
+  for (const value of [result, copy]) expect(() => message('answer').encode(value)).toThrow(words)
 })

@@ -1,10 +1,10 @@
 // Messages between the node's thread and the worker thread.
 import { ConfigError, InvalidCommand, StorageError } from '../../../../lib/protocol/errors.ts'
 import { isInstance } from '../../../../lib/protocol/support/values.ts'
-import { structuredCodec } from '../../../../lib/codec.ts'
 import type { DurableEntry, DurableResult } from '../../../../lib/types/durableMachine.ts'
 import type { NestedCommit } from '../../../../lib/types/machine.ts'
 import { shareResult } from '../../../../lib/results/kept.ts'
+import { decodeWithLosses, encodeWithLosses } from '../../../../lib/results/plain.ts'
 import { hasIterator } from '../../../../lib/results/search.ts'
 import { Unsupported } from '../../../runtime.ts'
 import { ConstraintViolated, DatabaseDamaged, DatabaseInUse, SqlError } from '../errors.ts'
@@ -18,11 +18,9 @@ export interface WorkerData {
 /** No call has this ticket. The worker thread sends it with each report of a shortage. */
 export const SHORTAGE_TICKET = -1
 
-const codec = structuredCodec()
-
 /** `postMessage` is slower, and would copy all the log's memory behind a binary value. */
-export const encode = (value: unknown) => new Uint8Array(codec.encode(value))
-export const decode = (bytes: Uint8Array): unknown => codec.decode(bytes)
+export const encode = encodeWithLosses
+export const decode = decodeWithLosses
 
 /** A result, or an error with its own fields, of which the codec keeps only some. */
 export type Packed =
@@ -52,15 +50,15 @@ export function encodeResults(results: readonly DurableResult<unknown>[]): Uint8
   const packed = results.map(pack)
   return (
     tryEncode(packed) ??
-    encode(packed.map((parts) => parts.map((part, i) => (tryEncode(part) ? part : BLANK[i]))))
+    encode(packed.map((parts) => parts.map((part, i) => (tryEncode([part]) ? part : BLANK[i]))))
   )
 }
 
 const BLANK: Packed = [undefined, {}]
 
-function tryEncode(value: unknown): Uint8Array | undefined {
+function tryEncode(values: readonly unknown[]): Uint8Array | undefined {
   try {
-    return encode(value)
+    return encode(values)
   } catch {
     return undefined
   }

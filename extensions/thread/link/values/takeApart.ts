@@ -1,6 +1,7 @@
 // Turns a value into plain data for the codec, and patches that `putTogether` applies to the decoded copy.
 import { types } from 'node:util'
 import { NotReplicable } from '../../../../lib/codec/errors.ts'
+import { lossOfClass } from '../../../../lib/codec/losses.ts'
 import { messageOf } from '../../../../lib/protocol/errors.ts'
 import { isTable } from '../../../../lib/protocol/support/tableMark.ts'
 import { isInstance, isPlainObject, prototypeOf } from '../../../../lib/protocol/support/values.ts'
@@ -177,6 +178,12 @@ class Taker {
         ])
       else if (member.get) this.#set(type!.copy, key, false, at, () => refuse(at, 'a getter'))
       else this.#set(type!.copy, key, member.enumerable === true, at, () => part)
+    }
+    // So the codec refuses the copy like its original.
+    const key = type && lossOfClass(value)?.key
+    if (typeof key === 'string' && key.startsWith('#')) {
+      const at = inside(place, key, true)
+      this.#set(type!.copy, key, false, at, () => refuse(at, 'a private field'))
     }
     return type
   }
