@@ -1,7 +1,7 @@
 import { RaftError } from '../../lib/protocol/errors/raftError.ts'
 import type { Index } from '../../lib/protocol/types.ts'
 
-export type Lack = 'entries' | 'results'
+export type Lack = 'entries' | 'results' | { readonly unplain: string }
 
 /** This server no longer has the next commits of a consumer. The consumer stops, and keeps its position. */
 export class ConsumerBehind extends RaftError {
@@ -18,13 +18,18 @@ export class ConsumerBehind extends RaftError {
     isNew = position === 0,
   ) {
     super(
-      (lacks === 'entries'
-        ? `the consumer "${consumer}" needs the entries ${position + 1} to ${after}, which this server has compacted: `
-        : `the consumer "${consumer}" needs the results of the entries ${position + 1} to ${after}, which this server has not kept: `) +
-        `transfer the leadership if another server still has them, or give them up with the option { after: ${after} }` +
+      `the consumer "${consumer}" needs ${describe(lacks, position, after)} with the option { after: ${after} }` +
         (isNew
           ? ". A new consumer can begin with { after: 'now' }"
           : ` or with node.promises.resumeConsumer('${consumer}', { skip: ${after} })`),
     )
   }
+}
+
+function describe(lacks: Lack, position: Index, after: Index): string {
+  if (typeof lacks === 'object')
+    return `the result of entry ${after}, which has ${lacks.unplain} and would not survive a restart: let apply return plain data, and give this commit up`
+  const entries = `the entries ${position + 1} to ${after}, which this server has`
+  const what = lacks === 'entries' ? `${entries} compacted` : `the results of ${entries} not kept`
+  return `${what}: transfer the leadership to a server that has them, or give them up`
 }

@@ -4,7 +4,8 @@ import type { Index } from '../../lib/protocol/types.ts'
 import { versionIn } from '../../lib/protocol/entries/upgrades.ts'
 import { commitsIn } from '../machines/commandsIn.ts'
 import { DecodedCommands } from '../machines/decodedCommands.ts'
-import { resultAgain, UNKEPT } from '../../lib/results/kept.ts'
+import { isStorable, resultAgain, UNKEPT } from '../../lib/results/kept.ts'
+import { asStored } from '../../lib/results/plain.ts'
 import { estimateSize } from '../../lib/results/size.ts'
 import { waitingMemory } from '../../lib/codec/heap.ts'
 import { firstReadable } from '../calls/history.ts'
@@ -92,7 +93,7 @@ export function readOutbox<C>(
   last: Index,
   { includeFailed = false, results = false }: ConsumeOptions,
   reads: (command: C) => boolean,
-): Omit<Page<C>, 'needsReset'> {
+): Omit<Page<C>, 'needsReset'> & { readonly unplain?: string } {
   const commits: FollowedCommit<C>[] = []
   const commands = new DecodedCommands(source.settings.codec)
   let [entries, bytes, resultBytes, end] = [0, 0, 0, position]
@@ -112,7 +113,10 @@ export function readOutbox<C>(
           ? UNKEPT
           : resultAgain(waiting.results[index - waiting.index])
         if (result === UNKEPT) return { commits, commands, last: index - 1 }
-        Object.assign(commit, { result })
+        // A consumer gets the same result before and after a restart.
+        const stored = isStorable(result) ? asStored(result) : { result }
+        if ('unplain' in stored) return { commits, commands, last: index - 1, ...stored }
+        Object.assign(commit, stored)
       }
       commits.push(commit)
     }

@@ -1,6 +1,7 @@
 // Sessions in a snapshot, or in the checkpoint of a database.
 import type { Index, Term } from '../../../lib/protocol/types.ts'
 import { isStorable } from '../../../lib/results/kept.ts'
+import { hidesData } from '../../../lib/results/plain.ts'
 import { estimateSize } from '../../../lib/results/size.ts'
 import { ResultReader, ResultWriter, type StoredValue } from '../../../lib/results/stored.ts'
 import type { CommandResult, Dropped } from './keptResults.ts'
@@ -86,7 +87,7 @@ class BoundedWriter {
 /** Returns `undefined` for a result that cannot be stored: machines may return anything. */
 function encodeResult(value: unknown, writer: ResultWriter): StoredValue | undefined {
   try {
-    return isStorable(value) ? writer.encode(value) : undefined
+    return isStorable(value) && !hidesData(value) ? writer.encode(value) : undefined
   } catch {
     return undefined
   }

@@ -4,6 +4,7 @@ import type { AppliedBatch } from '../../../lib/protocol/events.ts'
 import type { Index } from '../../../lib/protocol/types.ts'
 import { structuredCodec } from '../../../lib/codec.ts'
 import { isStorable, shareResult } from '../../../lib/results/kept.ts'
+import { unplainPartOf } from '../../../lib/results/plain.ts'
 import { ResultReader, ResultWriter, type StoredValue } from '../../../lib/results/stored.ts'
 import type { CommandResult } from './sessions.ts'
 
@@ -74,8 +75,8 @@ function encodeBatches(batches: readonly Waiting[], level: number): Uint8Array {
 function withStorableResults(batch: Waiting, unstored: Unstored | undefined): Waiting {
   const lost: Index[] = []
   const results = batch.results.map((result, i) => {
-    if (isStorable(result)) return result
-    unstored?.set(batch.index + i, result)
+    if (!isStorable(result)) unstored?.set(batch.index + i, result)
+    else if (unplainPartOf(result) === undefined) return result
     return void lost.push(batch.index + i)
   })
   return lost.length === 0 ? batch : withLost(batch, results, lost)
