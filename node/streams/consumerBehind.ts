@@ -31,5 +31,5 @@ function describe(lacks: Lack, position: Index, after: Index): string {
     return `the result of entry ${after}, which has ${lacks.unplain} and would not survive a restart: let apply return plain data, and give this commit up`
   const entries = `the entries ${position + 1} to ${after}, which this server has`
   const what = lacks === 'entries' ? `${entries} compacted` : `the results of ${entries} not kept`
-  return `${what}: transfer the leadership to a server that has them, or give them up`
+  return `${what}: transfer the leadership if another server still has them, or give them up`
 }
