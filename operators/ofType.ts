@@ -33,7 +33,7 @@ export type CommitOfType<E, K> = E extends { readonly ok: false }
  * Whether a commit has succeeded, and its command has one of these types. Narrows the command and the result.
  *
  * ```ts
- * node.consume('mailer', (commit) => hasType(commit, 'deposit') && send(commit.command.to))
+ * node.consume('mailer', (it) => hasType(it, 'deposit') && send(it.command.to), { after: 0 })
  * ```
  */
 export function hasType<E extends object, K extends TypeIn<E>>(

@@ -19,7 +19,7 @@ import { withUpgrades } from './versions.ts'
  * Makes one machine of several reducers. Each part has its own state, commands, queries, snapshot and fingerprint.
  *
  * ```ts
- * const node = raft({ id: 'a', machine: combine({ accounts, flags }) })
+ * const node = raft({ id: 'a', machine: combine({ accounts, flags }), storage })
  * await node.apply(['flags', { checkout: 'new' }])
  * ```
  *

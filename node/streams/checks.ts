@@ -6,7 +6,7 @@ const isIndex = (value: unknown): boolean => Number.isSafeInteger(value) && Numb
 
 export function checkFollow(options: FollowOptions): void {
   checkKeys('follow', options, ['after', 'includeFailed', 'query', 'signal'])
-  parseCursor(options.after ?? 0)
+  if (options.after !== undefined) parseCursor(options.after)
 }
 
 export function checkConsume(handle: unknown, options: Partial<ConsumeOptions> = {}): void {

@@ -85,7 +85,7 @@ class LogFollower<S, C> {
   ) {
     this.#pace = new Pace(source)
     this.#pages = new LogPages(source, options.includeFailed === true)
-    this.#after = options.after == null ? undefined : parseCursor(options.after)
+    this.#after = options.after === undefined ? undefined : parseCursor(options.after)
     this.#position = this.#after?.index ?? Infinity
   }
 

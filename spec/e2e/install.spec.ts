@@ -286,6 +286,7 @@ import { serveClients } from 'rxraft/client/server'
 import { cluster } from 'rxraft/testing'
 export const node: RaftNode<number, string> = raft({
   id: 'a',
+  storage: memory(),
   machine: { initial: 0, apply: (n: number, by: number) => [n + by, 'counted'] as const },
 })
 // @ts-expect-error: the commands are numbers

@@ -25,7 +25,7 @@ type AnyOptions = ReplicaOptions<unknown, unknown, unknown, unknown, unknown>
  * `handleSignals` belongs to `startThread`.
  *
  * ```ts
- * const node = await exposeReplica({ machine, directory: '/data', discover: 'app-peers:7001', secret })
+ * const node = await exposeReplica({ machine, directory: '/data', discover: 'app-peers:7001', secret, bootstrap })
  * ```
  *
  * Resolves with the whole node, for code that runs in this thread. Rejects as `replica()` does, and so does `startThread`.

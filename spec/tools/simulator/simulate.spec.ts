@@ -227,7 +227,7 @@ const hasty =
 
 const withHastyDisk = (options: StoreOptions): StoreOptions => ({
   ...options,
-  storage: hasty(options.storage!),
+  storage: hasty(options.storage),
 })
 
 describe('a defect', () => {

@@ -125,7 +125,7 @@ export class Stage {
           failEntries: [...this.failEntries],
           acceptLossUpTo: this.acceptedLosses.get(given.id) ?? 0,
           ...(this.hasBookmarks && {
-            storage: Object.assign(given.storage!, { openBookmark: () => this.#placeOf(given.id) }),
+            storage: Object.assign(given.storage, { openBookmark: () => this.#placeOf(given.id) }),
           }),
           now: this.#wallClock(given.id),
           ...(!world.rules.isDurable && { machine: this.application.reducer(given.id) }),

@@ -1,12 +1,10 @@
 import type { Session } from 'rxraft'
 import { expect, it } from 'vitest'
-import { book, booking, first, shop, type Seats } from './releases.ts'
+import { booking, first, shop, type Booking, type Seats } from './releases.ts'
 import { Theatre } from './theatre.ts'
 
-type Fields = Parameters<typeof book>[1]
-
 const otherResult = shop({
-  book: (seats: Seats, { seat }: Fields) => [{ ...seats, [seat]: 'nobody' }, 'sold out'],
+  book: (seats: Seats, { seat }: Booking) => [{ ...seats, [seat]: 'nobody' }, 'sold out'],
 })
 const otherOutcome = shop({
   book: () => {
