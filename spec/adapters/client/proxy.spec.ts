@@ -140,7 +140,7 @@ describe.runIf(process.platform === 'linux')('behind nginx', () => {
       const WebSocket = pageOf(nginx, { headers: { 'accept-language': 'en' } })
       const dial = () =>
         dialOnce(`${nginx.origin}/clients`, { cluster: 'rxraft', secret, WebSocket })
-      const flags = `--member a=${stores.peer('a')},http://${http} --http ${http} --clients-secret-file ${file}`
+      const flags = `--member a=${stores.peer('a')},http://${http} --http ${http} --http-open --clients-secret-file ${file}`
       await stores.start('a', flags)
       await eventually(async () => (await dial())?.code === 'peer-refused')
       await dial()
