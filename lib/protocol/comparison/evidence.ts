@@ -48,10 +48,10 @@ const eachFinding = (peer: Findings, change: (finding: Finding) => Finding): Fin
 })
 
 /** The next incarnation has another clock. */
-const timeless = (finding: Finding): Finding => ({
-  ...finding,
-  conflict: finding.conflict && { ...finding.conflict, foundAt: -Number.MAX_SAFE_INTEGER },
-})
+const timeless = (finding: Finding): Finding =>
+  finding.conflict
+    ? { ...finding, conflict: { ...finding.conflict, foundAt: -Number.MAX_SAFE_INTEGER } }
+    : finding
 
 const hasDistance = ({ offset }: Finding): boolean =>
   offset !== undefined && offset.since !== offset.own

@@ -156,10 +156,13 @@ const CARRIER = {
   count: 2,
 } as const
 
+/** A spread with this field would give each note a shape of its own. */
+const NO_BYTES = { bytes: undefined }
+
 export function sendNote(turn: Turn, to: NodeId, note: Note): Turn {
-  const head = new TextEncoder().encode(JSON.stringify({ ...toWire(note), bytes: undefined }))
+  const head = new TextEncoder().encode(JSON.stringify(Object.assign({}, toWire(note), NO_BYTES)))
   const bytes = pack([head, 'bytes' in note ? note.bytes : new Uint8Array()])
-  return send(turn, to, { ...CARRIER, bytes })
+  return send(turn, to, { bytes, ...CARRIER })
 }
 
 /** Returns `undefined` for a note that is malformed, or of a later version. */
