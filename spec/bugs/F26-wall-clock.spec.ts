@@ -5,6 +5,7 @@ import { tcp } from '../../adapters/transport/tcp.ts'
 import { raft } from '../../node/raft.ts'
 import { temporaryDirectories } from '../adapters/storage/directories.ts'
 import { freeAddresses } from '../adapters/transport/testPeer.ts'
+import { LONG } from '../support/releaseTier.ts'
 
 const directory = temporaryDirectories()
 const HOUR = 3_600_000
@@ -47,7 +48,7 @@ async function three() {
 }
 
 describe('a wall clock that jumps by hours', () => {
-  it('a clock jump fires no timeout early or late, and the leader stays [F26]', async () => {
+  it('a clock jump fires no timeout early or late, and the leader stays [F26]', LONG, async () => {
     const { asked } = jumpingClock()
     const nodes = await three()
     const leads$ = race(

@@ -1,6 +1,7 @@
 // Runs the guide's recipe for jobs that wait for other jobs, with other systems that fail in each way.
 import { expect, it, onTestFinished } from 'vitest'
 import { forTest } from '../support/forTest.ts'
+import { longUnless } from '../support/releaseTier.ts'
 import { blocksOf } from './blocks.ts'
 import { folderWith, remove, start } from './run.ts'
 
@@ -35,14 +36,16 @@ await node.leave()`
 const CRASH_AFTER_REPORT = `if (isFirst())
   await node.apply({ type: 'ended', order: 'A1', step, isDone: true }).then(crash)`
 
-it.for([
+const CASES = [
   ['succeeds', '', HOUR, 0, CONFIRMED],
   ['throws once', "if (isFirst()) throw new Error('busy')", HOUR, 0, CONFIRMED],
   ['crashes after its report', CRASH_AFTER_REPORT, HOUR, 1, CONFIRMED],
   ['always throws', "throw new Error('down')", HOUR, 0, UNDONE],
   ['always times out', 'await new Promise(() => {})', 1000, 0, UNDONE],
   ['always crashes its process', 'await crash()', HOUR, 3, UNDONE],
-] as const)('an order ends in one way if a step %s', async ([, ship, timeout, crashes, ending]) => {
+] as const
+
+async function expectEnding([, ship, timeout, crashes, ending]: (typeof CASES)[number]) {
   const folder = folderWith(programWith(ship, timeout))
   onTestFinished(() => remove(folder))
   for (let i = 0; i < crashes; i++)
@@ -52,4 +55,12 @@ it.for([
   // A crash can repeat a job, but it adds no other one.
   const ran = last.stdout.trim().split('\n')
   expect(crashes > 0 ? [...new Set(ran)] : ran).toEqual(ending)
-})
+}
+
+// These wait for whole timeouts.
+for (const one of CASES)
+  it(
+    `an order ends in one way if a step ${one[0]}`,
+    longUnless(!/always (times|crashes)/.test(one[0])),
+    () => expectEnding(one),
+  )

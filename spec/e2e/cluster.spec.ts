@@ -10,7 +10,7 @@ import {
   whenReady,
 } from './servers.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
-import { RELEASE } from '../support/releaseTier.ts'
+import { LONG, RELEASE } from '../support/releaseTier.ts'
 
 /** Real processes with TCP and files. */
 describe('three servers', () => {
@@ -45,22 +45,26 @@ describe('three servers', () => {
     await expectEverywhere(servers, acknowledged())
   })
 
-  test('three servers keep all data when all of them are killed and restarted [bug 7]', async () => {
-    servers.startAll()
-    const first = await servers.leader()
-    const { term } = (await statusOf(first))!
-    const acknowledged: Acknowledged[] = []
-    for (let i = 0; i < 50; i++) acknowledged.push((await put(first, `key${i}`, `value ${i}`))!)
+  test(
+    'three servers keep all data when all of them are killed and restarted [bug 7]',
+    LONG,
+    async () => {
+      servers.startAll()
+      const first = await servers.leader()
+      const { term } = (await statusOf(first))!
+      const acknowledged: Acknowledged[] = []
+      for (let i = 0; i < 50; i++) acknowledged.push((await put(first, `key${i}`, `value ${i}`))!)
 
-    await Promise.all(servers.ids.map((id) => servers.stop(id, 'SIGKILL')))
-    servers.startAll()
-    const second = await servers.leader()
+      await Promise.all(servers.ids.map((id) => servers.stop(id, 'SIGKILL')))
+      servers.startAll()
+      const second = await servers.leader()
 
-    expect((await statusOf(second))!.term).toBeGreaterThan(term)
-    await expectEverywhere(servers, acknowledged)
-  })
+      expect((await statusOf(second))!.term).toBeGreaterThan(term)
+      await expectEverywhere(servers, acknowledged)
+    },
+  )
 
-  test('a leader transfers leadership when it is stopped', async () => {
+  test('a leader transfers leadership when it is stopped', LONG, async () => {
     // Only a transfer makes `b` or `c` the leader, however long `a` stands still.
     servers.start('a', { args: ['--election-timeout=4000-5000'] })
     for (const id of 'bc') servers.start(id, { args: ['--election-timeout=60000-90000'] })

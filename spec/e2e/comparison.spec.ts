@@ -14,6 +14,7 @@ import { eventually } from '../../tools/rig/eventually.ts'
 import { frozen } from '../support/frozen.ts'
 import { runOld, SMALL } from '../support/oldClusters.ts'
 import { ALLOW_ALL } from '../support/allowAll.ts'
+import { LONG } from '../support/releaseTier.ts'
 
 const directory = temporaryDirectories()
 const members = ['a', 'b', 'c']
@@ -90,37 +91,43 @@ it.each(['0.1', '0.2'] as const)(
   },
 )
 
-it('clients leave a server that differs, and a repair of several chunks outlasts a restart', async () => {
-  const { nodes, start, readAll } = await servers()
-  const large = {
-    ...buggy,
-    snapshot: (sum: number) => [new Uint8Array(3 << 20), sum],
-  }
-  for (const id of members) await start(id, id === 'a' ? repaired : large)
-  const listen = await addresses()
-  members.forEach((id, i) =>
-    duringTest(serveClients(nodes[id]!, { allow: ALLOW_ALL, cluster: 'shop', listen: listen[i]! })),
-  )
-  await Promise.allSettled([nodes.a!.apply('100')])
-  await until(
-    nodes.a!,
-    ({ difference, leader }) => difference?.isOutvoted === true && leader !== 'a',
-  )
-  await eventually(
-    () =>
-      firstValueFrom(nodes.b!.query(null))
-        .then(() => firstValueFrom(nodes.c!.query(null)))
-        .then(
-          () => true,
-          () => undefined,
-        ),
-    'the majority',
-  )
-  const client = connect({ servers: listen, cluster: 'shop', machine: buggy })
-  onTestFinished(() => client.close())
-  for (let i = 0; i < members.length; i++)
-    expect(await firstValueFrom(client.query(null, { consistency: 'stale' }))).toBe(0)
-  await lastValueFrom(nodes.a!.repair({ from: 'c' }))
-  await start('a', repaired)
-  expect(await readAll()).toEqual([0, 0, 0])
-})
+it(
+  'clients leave a server that differs, and a repair of several chunks outlasts a restart',
+  LONG,
+  async () => {
+    const { nodes, start, readAll } = await servers()
+    const large = {
+      ...buggy,
+      snapshot: (sum: number) => [new Uint8Array(3 << 20), sum],
+    }
+    for (const id of members) await start(id, id === 'a' ? repaired : large)
+    const listen = await addresses()
+    members.forEach((id, i) =>
+      duringTest(
+        serveClients(nodes[id]!, { allow: ALLOW_ALL, cluster: 'shop', listen: listen[i]! }),
+      ),
+    )
+    await Promise.allSettled([nodes.a!.apply('100')])
+    await until(
+      nodes.a!,
+      ({ difference, leader }) => difference?.isOutvoted === true && leader !== 'a',
+    )
+    await eventually(
+      () =>
+        firstValueFrom(nodes.b!.query(null))
+          .then(() => firstValueFrom(nodes.c!.query(null)))
+          .then(
+            () => true,
+            () => undefined,
+          ),
+      'the majority',
+    )
+    const client = connect({ servers: listen, cluster: 'shop', machine: buggy })
+    onTestFinished(() => client.close())
+    for (let i = 0; i < members.length; i++)
+      expect(await firstValueFrom(client.query(null, { consistency: 'stale' }))).toBe(0)
+    await lastValueFrom(nodes.a!.repair({ from: 'c' }))
+    await start('a', repaired)
+    expect(await readAll()).toEqual([0, 0, 0])
+  },
+)

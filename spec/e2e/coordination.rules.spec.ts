@@ -9,7 +9,7 @@ import { record } from '../extensions/coordination/world.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
 import { Servers, whenReady } from './servers.ts'
 import { cli } from '../extensions/admin/support.ts'
-import { RELEASE } from '../support/releaseTier.ts'
+import { LONG, RELEASE } from '../support/releaseTier.ts'
 import { frozen } from '../support/frozen.ts'
 import { writeStore } from '../../tools/freeze/store.ts'
 
@@ -35,63 +35,73 @@ it('rxraft seal seals a store that 0.6 began, also twice', RELEASE, async () => 
   expect((await cli(http, 'status')).text).not.toContain('seal')
 })
 
-it('a full server names what fills it, refuses new names only, and lets its values go', async () => {
-  const servers = await Servers.create()
-  onTestFinished(() => servers.close())
-  const start = (limit: string) =>
-    whenReady(servers.start('a', { founders: ['a'], args: [`--max-memory=${limit}`] }))
-  await start('160MB')
-  const shop = today.coordinate(clientOf(servers))
-  const limit = (name: string) =>
-    shop.limit(name, { per: 3_600_000, max: 9 }).then(() => 'counted', String)
-  await limit('known')
-  let [count, stored, answer] = [0, 0, 'counted']
-  // A full server has space again once it compacts its log. Only values beyond the next limit keep it full.
-  await eventually(async () => {
-    do {
-      const isSet = shop.shared(`page ${count}`, '').set('x'.repeat(400_000))
-      stored += await isSet.then(
-        () => 400_000,
-        () => 0,
-      )
-      answer = await limit(`new ${count++}`)
-    } while (answer === 'counted' && count < 2000)
-    return stored > 64e6
-  })
-  expect(answer).toMatch(/is at its limit .* in \d+ shared values/)
-  await servers.stop('a', 'SIGKILL')
-  await start('64MB')
-  await eventually(async () => (await limit(`new ${randomUUID()}`)).includes('at its limit'))
-  expect(await limit('known')).toBe('counted')
-  await Promise.all(Array.from({ length: count }, (_, i) => shop.shared(`page ${i}`, '').delete()))
-  await eventually(async () => (await limit('afterwards')) === 'counted')
-})
+it(
+  'a full server names what fills it, refuses new names only, and lets its values go',
+  LONG,
+  async () => {
+    const servers = await Servers.create()
+    onTestFinished(() => servers.close())
+    const start = (limit: string) =>
+      whenReady(servers.start('a', { founders: ['a'], args: [`--max-memory=${limit}`] }))
+    await start('160MB')
+    const shop = today.coordinate(clientOf(servers))
+    const limit = (name: string) =>
+      shop.limit(name, { per: 3_600_000, max: 9 }).then(() => 'counted', String)
+    await limit('known')
+    let [count, stored, answer] = [0, 0, 'counted']
+    // A full server has space again once it compacts its log. Only values beyond the next limit keep it full.
+    await eventually(async () => {
+      do {
+        const isSet = shop.shared(`page ${count}`, '').set('x'.repeat(400_000))
+        stored += await isSet.then(
+          () => 400_000,
+          () => 0,
+        )
+        answer = await limit(`new ${count++}`)
+      } while (answer === 'counted' && count < 2000)
+      return stored > 64e6
+    })
+    expect(answer).toMatch(/is at its limit .* in \d+ shared values/)
+    await servers.stop('a', 'SIGKILL')
+    await start('64MB')
+    await eventually(async () => (await limit(`new ${randomUUID()}`)).includes('at its limit'))
+    expect(await limit('known')).toBe('counted')
+    await Promise.all(
+      Array.from({ length: count }, (_, i) => shop.shared(`page ${i}`, '').delete()),
+    )
+    await eventually(async () => (await limit('afterwards')) === 'counted')
+  },
+)
 
-it('a client that dies with the leader loses its leadership long before its timeout', async () => {
-  const servers = await Servers.create()
-  onTestFinished(() => servers.close())
-  await Promise.all(servers.ids.map((id) => whenReady(servers.start(id))))
-  const client = clientOf(servers)
-  await today.coordinate(client).deleteLimit('waits for the switch')
-  const first = record(
-    today
-      .coordinate(client, { sessionTimeout: 3_600_000, crashTimeout: 50 })
-      .leader('x')
-      .run(() => 1),
-  )
-  await eventually(() => first.values.length > 0)
-  const holderAt = async ({ http }: { http: string }) =>
-    (await fetch(`${http}/coordination?consistency=stale`)).text()
-  for (const server of servers.running.values())
-    await eventually(async () => (await holderAt(server)).includes('holder'))
-  await servers.stop((await servers.leader()).id, 'SIGKILL')
-  client.close()
-  expect(
-    await firstValueFrom(
+it(
+  'a client that dies with the leader loses its leadership long before its timeout',
+  LONG,
+  async () => {
+    const servers = await Servers.create()
+    onTestFinished(() => servers.close())
+    await Promise.all(servers.ids.map((id) => whenReady(servers.start(id))))
+    const client = clientOf(servers)
+    await today.coordinate(client).deleteLimit('waits for the switch')
+    const first = record(
       today
-        .coordinate(clientOf(servers))
+        .coordinate(client, { sessionTimeout: 3_600_000, crashTimeout: 50 })
         .leader('x')
-        .run(() => 2),
-    ),
-  ).toBe(2)
-})
+        .run(() => 1),
+    )
+    await eventually(() => first.values.length > 0)
+    const holderAt = async ({ http }: { http: string }) =>
+      (await fetch(`${http}/coordination?consistency=stale`)).text()
+    for (const server of servers.running.values())
+      await eventually(async () => (await holderAt(server)).includes('holder'))
+    await servers.stop((await servers.leader()).id, 'SIGKILL')
+    client.close()
+    expect(
+      await firstValueFrom(
+        today
+          .coordinate(clientOf(servers))
+          .leader('x')
+          .run(() => 2),
+      ),
+    ).toBe(2)
+  },
+)

@@ -4,6 +4,7 @@ import { freePorts } from '../../tools/rig/ports.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
 import { folderWith, remove, start } from '../docs/run.ts'
 import { forTest } from '../support/forTest.ts'
+import { LONG } from '../support/releaseTier.ts'
 
 /** Gets its id, its HTTP port, and the addresses of all servers. */
 const PROGRAM = `
@@ -30,31 +31,36 @@ createServer(async (_, response) => response.end(JSON.stringify(await shop.overv
   .listen(port, '127.0.0.1')
 `
 
-it('a schedule misses and doubles no firing when the process that fires is killed', async () => {
-  const ports = (await freePorts(6)).map(String)
-  const peers = ports.slice(3).map((port) => `127.0.0.1:${port}`)
-  const folder = folderWith(PROGRAM)
-  onTestFinished(() => remove(folder))
-  const children = ['a', 'b', 'c'].map((id, i) => forTest(start(folder, id, ports[i]!, ...peers)))
-  const times: number[] = []
-  let isKillDue = false
-  for (const child of children) {
-    createInterface(child.process.stdout!).on('line', (line) => {
-      const due = Date.parse(line)
-      times.push(due)
-      // A process that is behind may be taking the next firing already, which would die with it.
-      if (isKillDue && Date.now() - due < 500) isKillDue = !child.process.kill('SIGKILL')
-    })
-  }
-  for (const port of ports.slice(0, 3)) {
-    const ask = () => fetch(`http://127.0.0.1:${port}`).then((response) => response.text(), String)
-    await eventually(async () => (await ask()).includes('"report"'), 'the app')
-  }
-  const first = times.length
-  isKillDue = true
-  await Promise.race(children.map(({ exited }) => exited))
-  const beforeKill = times.length
-  await eventually(() => times.length >= beforeKill + 2)
-  const sorted = times.toSorted((a, b) => a - b).slice(first)
-  expect(sorted).toEqual(sorted.map((_, i) => sorted[0]! + 1000 * i))
-})
+it(
+  'a schedule misses and doubles no firing when the process that fires is killed',
+  LONG,
+  async () => {
+    const ports = (await freePorts(6)).map(String)
+    const peers = ports.slice(3).map((port) => `127.0.0.1:${port}`)
+    const folder = folderWith(PROGRAM)
+    onTestFinished(() => remove(folder))
+    const children = ['a', 'b', 'c'].map((id, i) => forTest(start(folder, id, ports[i]!, ...peers)))
+    const times: number[] = []
+    let isKillDue = false
+    for (const child of children) {
+      createInterface(child.process.stdout!).on('line', (line) => {
+        const due = Date.parse(line)
+        times.push(due)
+        // A process that is behind may be taking the next firing already, which would die with it.
+        if (isKillDue && Date.now() - due < 500) isKillDue = !child.process.kill('SIGKILL')
+      })
+    }
+    for (const port of ports.slice(0, 3)) {
+      const ask = () =>
+        fetch(`http://127.0.0.1:${port}`).then((response) => response.text(), String)
+      await eventually(async () => (await ask()).includes('"report"'), 'the app')
+    }
+    const first = times.length
+    isKillDue = true
+    await Promise.race(children.map(({ exited }) => exited))
+    const beforeKill = times.length
+    await eventually(() => times.length >= beforeKill + 2)
+    const sorted = times.toSorted((a, b) => a - b).slice(first)
+    expect(sorted).toEqual(sorted.map((_, i) => sorted[0]! + 1000 * i))
+  },
+)

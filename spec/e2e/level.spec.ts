@@ -13,7 +13,7 @@ import { temporaryDirectories } from '../adapters/storage/directories.ts'
 import { SHOW_ERRORS, startNode } from '../../tools/rig/child.ts'
 import { forTest } from '../support/forTest.ts'
 import { lacksBrowser, shows, useBrowser } from './browser/dashboard.ts'
-import { itOfVariant } from '../support/releaseTier.ts'
+import { LONG, itOfVariant } from '../support/releaseTier.ts'
 
 const directory = temporaryDirectories()
 
@@ -73,7 +73,7 @@ describe('level on LevelDB', () => {
     first.stop()
   })
 
-  it('a server keeps every acknowledged command over kill -9', async () => {
+  it('a server keeps every acknowledged command over kill -9', LONG, async () => {
     const program = await counter(
       'node',
       `import { ClassicLevel } from 'classic-level'
@@ -97,27 +97,31 @@ describe('level on LevelDB', () => {
 describe.skipIf(lacksBrowser)('level on IndexedDB', () => {
   const browse = useBrowser()
 
-  it('a node in a page keeps its state over a reload, and keeps a second tab out', async () => {
-    const script = await counter(
-      'browser',
-      `import { BrowserLevel } from 'browser-level'
+  it(
+    'a node in a page keeps its state over a reload, and keeps a second tab out',
+    LONG,
+    async () => {
+      const script = await counter(
+        'browser',
+        `import { BrowserLevel } from 'browser-level'
        const database = new BrowserLevel('counter')`,
-      `node.status$.subscribe({ error: (error) => document.body.append(error.message) })
+        `node.status$.subscribe({ error: (error) => document.body.append(error.message) })
        node.ready().then(async () => {
          for (let i = 0; i < 20; i++) document.body.textContent = 'sum ' + (await node.apply(1))
        }, () => {})`,
-    )
-    const server = createServer((_, response) => {
-      response.setHeader('content-type', 'text/html; charset=utf-8')
-      response.end(`<script type="module">${script}</script>`)
-    })
-    await once(server.listen(0, '127.0.0.1'), 'listening')
-    onTestFinished(() => void server.close())
-    const page = await browse(`http://127.0.0.1:${(server.address() as AddressInfo).port}`)
-    await shows(page, 'sum 20')
-    await page.reload()
-    await shows(page, 'sum 40')
-    const [tab] = await Promise.all([page.waitForEvent('popup'), page.evaluate('void open("/")')])
-    await shows(tab, 'counter is in use')
-  })
+      )
+      const server = createServer((_, response) => {
+        response.setHeader('content-type', 'text/html; charset=utf-8')
+        response.end(`<script type="module">${script}</script>`)
+      })
+      await once(server.listen(0, '127.0.0.1'), 'listening')
+      onTestFinished(() => void server.close())
+      const page = await browse(`http://127.0.0.1:${(server.address() as AddressInfo).port}`)
+      await shows(page, 'sum 20')
+      await page.reload()
+      await shows(page, 'sum 40')
+      const [tab] = await Promise.all([page.waitForEvent('popup'), page.evaluate('void open("/")')])
+      await shows(tab, 'counter is in use')
+    },
+  )
 })

@@ -13,6 +13,7 @@ import { get } from './clients.ts'
 import { cli, Servers, whenReady } from './servers.ts'
 import { frozen } from '../support/frozen.ts'
 import { writeStore } from '../../tools/freeze/store.ts'
+import { LONG } from '../support/releaseTier.ts'
 
 let servers: Servers
 let file: string
@@ -39,45 +40,49 @@ async function run(...args: string[]): Promise<void> {
   expect(code, err).toBe(0)
 }
 
-test('a client that stays connected sees the restored state, and no restore uses an id or a fence again', async () => {
-  const { http, data } = await startAlone()
-  const client = connect<unknown, unknown, unknown, unknown, unknown>({
-    cluster: 'rxraft',
-    servers: [`${http.replace('http', 'ws')}/clients`],
-    WebSocket,
-  })
-  onTestFinished(() => client.close())
-  const shop = coordinate(client)
-  const [mails, flag] = [shop.queue('mails'), shop.shared('flag', 'initial')]
-  const kept = await mails.add('kept')
-  await flag.set('saved')
-  await run('backup', file, '--servers', http)
-  const seen = { flag: '', job: '' }
-  duringTest(flag.value$.pipe(tap((value) => (seen.flag = value))))
-  duringTest(mails.watch(kept).pipe(tap(({ state }) => (seen.job = state))))
+test(
+  'a client that stays connected sees the restored state, and no restore uses an id or a fence again',
+  LONG,
+  async () => {
+    const { http, data } = await startAlone()
+    const client = connect<unknown, unknown, unknown, unknown, unknown>({
+      cluster: 'rxraft',
+      servers: [`${http.replace('http', 'ws')}/clients`],
+      WebSocket,
+    })
+    onTestFinished(() => client.close())
+    const shop = coordinate(client)
+    const [mails, flag] = [shop.queue('mails'), shop.shared('flag', 'initial')]
+    const kept = await mails.add('kept')
+    await flag.set('saved')
+    await run('backup', file, '--servers', http)
+    const seen = { flag: '', job: '' }
+    duringTest(flag.value$.pipe(tap((value) => (seen.flag = value))))
+    duringTest(mails.watch(kept).pipe(tap(({ state }) => (seen.job = state))))
 
-  const last = { id: kept, fence: 0 }
-  async function addLater(): Promise<void> {
-    const id = await mails.add('lost', { delay: 600_000 })
-    const fence = await lastValueFrom(shop.lock('door').hold(({ fence }) => of(fence)))
-    expect([id > last.id, fence > last.fence]).toEqual([true, true])
-    Object.assign(last, { id, fence })
-  }
-  for (let restores = 0; restores < 2; restores++) {
+    const last = { id: kept, fence: 0 }
+    async function addLater(): Promise<void> {
+      const id = await mails.add('lost', { delay: 600_000 })
+      const fence = await lastValueFrom(shop.lock('door').hold(({ fence }) => of(fence)))
+      expect([id > last.id, fence > last.fence]).toEqual([true, true])
+      Object.assign(last, { id, fence })
+    }
+    for (let restores = 0; restores < 2; restores++) {
+      await addLater()
+      const result = mails.result(last.id).catch((error: unknown) => error)
+      await flag.set('lost')
+      const working = mails.work(() => NEVER).subscribe()
+      await expect.poll(() => seen).toEqual({ flag: 'lost', job: 'running' })
+      await loseDisk()
+      working.unsubscribe()
+      await run('restore', file, '--data', data)
+      await startAlone()
+      await expect.poll(() => seen).toEqual({ flag: 'saved', job: 'waiting' })
+      expect(await result).toMatchObject({ code: 'job-not-found' })
+    }
     await addLater()
-    const result = mails.result(last.id).catch((error: unknown) => error)
-    await flag.set('lost')
-    const working = mails.work(() => NEVER).subscribe()
-    await expect.poll(() => seen).toEqual({ flag: 'lost', job: 'running' })
-    await loseDisk()
-    working.unsubscribe()
-    await run('restore', file, '--data', data)
-    await startAlone()
-    await expect.poll(() => seen).toEqual({ flag: 'saved', job: 'waiting' })
-    expect(await result).toMatchObject({ code: 'job-not-found' })
-  }
-  await addLater()
-})
+  },
+)
 
 test('a backup of version 0.2 becomes three servers with their usual settings', async () => {
   file = join((await frozen('0.2', 'store', writeStore)).directory, 'backup')

@@ -22,6 +22,7 @@ import {
   type Release,
 } from '../adapters/machine/servers.ts'
 import { drivers, TABLE } from '../adapters/machine/support.ts'
+import { LONG } from '../support/releaseTier.ts'
 
 const driver = drivers[0]!
 const GARBAGE = 'no database '.repeat(1_000)
@@ -35,35 +36,39 @@ async function started() {
 }
 
 describe('a server whose log is compacted', () => {
-  it('fetches a database when its own is lost, too old or damaged, also if it was the leader', async () => {
-    const servers = await started()
-    const server = await leaderOf(servers)
-    const old = `${server.path}.old`
-    const faults = [
-      () => undefined,
-      () => copyFileSync(old, server.path),
-      () => writeFileSync(server.path, GARBAGE),
-    ]
-    for (const [i, fault] of faults.entries()) {
-      await server.node.apply(insert(1))
-      await server.compact()
+  it(
+    'fetches a database when its own is lost, too old or damaged, also if it was the leader',
+    LONG,
+    async () => {
+      const servers = await started()
+      const server = await leaderOf(servers)
+      const old = `${server.path}.old`
+      const faults = [
+        () => undefined,
+        () => copyFileSync(old, server.path),
+        () => writeFileSync(server.path, GARBAGE),
+      ]
+      for (const [i, fault] of faults.entries()) {
+        await server.node.apply(insert(1))
+        await server.compact()
+        await server.stop()
+        if (i === 0) copyFileSync(server.path, old)
+        server.removeDatabase()
+        fault()
+        await server.start()
+        expect(await server.select()).toHaveLength(i + 2)
+      }
+      expect(await lastValueFrom(server.node.verify())).toMatchObject({ isEqual: true })
+      await server.notice('database-fetched')
+      const { message } = await server.notice('database-discarded')
       await server.stop()
-      if (i === 0) copyFileSync(server.path, old)
-      server.removeDatabase()
-      fault()
-      await server.start()
-      expect(await server.select()).toHaveLength(i + 2)
-    }
-    expect(await lastValueFrom(server.node.verify())).toMatchObject({ isEqual: true })
-    await server.notice('database-fetched')
-    const { message } = await server.notice('database-discarded')
-    await server.stop()
-    const directory = dirname(server.path)
-    const aside = readdirSync(directory)
-      .map((name) => join(directory, name))
-      .find((path) => message.includes(`at ${path}:`))
-    expect(readFileSync(aside!, 'utf8')).toBe(GARBAGE)
-  })
+      const directory = dirname(server.path)
+      const aside = readdirSync(directory)
+        .map((name) => join(directory, name))
+        .find((path) => message.includes(`at ${path}:`))
+      expect(readFileSync(aside!, 'utf8')).toBe(GARBAGE)
+    },
+  )
 
   it('leaves a damaged database in place if it is the only one', async () => {
     const server = new Server('a', driver)

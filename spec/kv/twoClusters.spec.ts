@@ -12,6 +12,7 @@ import { temporaryDirectories } from '../adapters/storage/directories.ts'
 import { whenReady } from '../e2e/servers.ts'
 import { newDirectory } from '../extensions/replica/support.ts'
 import { rxraft } from './rxraft.ts'
+import { LONG } from '../support/releaseTier.ts'
 
 const temporary = temporaryDirectories()
 
@@ -73,18 +74,22 @@ it('a restored directory with --join waits for its contact, and is refused then'
   })
 })
 
-it('the last voter restarts while its contact is down, and warns if another cluster comes there', async () => {
-  const [a, b] = [await place('a'), await place('b')]
-  const stop$ = new Subject<void>()
-  const stopped = lastValueFrom(serve({ ...b.alone, stop$ }))
-  await whenReady(b)
-  await expect.poll(() => wasMember(b.alone.data)).toBe(true)
-  stop$.next()
-  await stopped
-  await waitForDirectory(b.alone.data)
+it(
+  'the last voter restarts while its contact is down, and warns if another cluster comes there',
+  LONG,
+  async () => {
+    const [a, b] = [await place('a'), await place('b')]
+    const stop$ = new Subject<void>()
+    const stopped = lastValueFrom(serve({ ...b.alone, stop$ }))
+    await whenReady(b)
+    await expect.poll(() => wasMember(b.alone.data)).toBe(true)
+    stop$.next()
+    await stopped
+    await waitForDirectory(b.alone.data)
 
-  const { lines } = start(b.joining(a.http))
-  await whenReady(b)
-  start(a.alone)
-  await expect.poll(() => lines.map(({ code }) => code)).toContain('other-cluster')
-})
+    const { lines } = start(b.joining(a.http))
+    await whenReady(b)
+    start(a.alone)
+    await expect.poll(() => lines.map(({ code }) => code)).toContain('other-cluster')
+  },
+)

@@ -7,6 +7,7 @@ import { raft } from '../../support/standIn.ts'
 import { ALL, IN_A_HURRY } from './allowRig.ts'
 import { clientOf, counter, site, TestCluster, useWireHere, Wire } from './harness.ts'
 import { RawCaller } from './rawCaller.ts'
+import { LONG } from '../../support/releaseTier.ts'
 
 const IMPATIENT = { timeout: 1_000 }
 
@@ -84,7 +85,7 @@ it('a live query fails rather than go back to the answer of a server that lags',
   expect(await Promise.race([live.end, live.next()])).toMatchObject({ code: 'timeout' })
 })
 
-it('a live query leaves a server that begins to lag', async () => {
+it('a live query leaves a server that begins to lag', LONG, async () => {
   const { a, b, c, lag } = await withLaggard()
   const wire = await Wire.to(b.address)
   wire.isDeaf = true

@@ -7,6 +7,7 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { plainSqlite } from './plain.ts'
 import { insert, Server } from './servers.ts'
 import { drivers, TABLE, temporaryPath } from './support.ts'
+import { LONG } from '../../support/releaseTier.ts'
 
 type Options = Partial<SqliteOptions<unknown, unknown, string, unknown>>
 
@@ -67,27 +68,33 @@ describe.each(drivers)('a node with %s', (driver) => {
     expect(await node.apply('x')).toEqual({ id: 3, version: 2 })
   })
 
-  it('refuses reads if its fingerprint differs, until it has the database of the other server', async () => {
-    const net = network()
-    const servers = ['a', 'b'].map((id) =>
-      server(
-        id,
-        ['a', 'b'],
-        net,
-      )({
-        apply: (db) => db.run('insert into t (v) values (?)', id),
-        fingerprint: (db) => db.get<{ v: string }>('select v from t')?.v ?? 0,
-      }),
-    )
-    await Promise.allSettled([1, 2].map((v) => servers[0]!.node.apply(v)))
-    const [a, b] = [servers[0]!, servers[1]!]
-    await firstValueFrom(b.node.status$.pipe(filter(({ difference }) => difference !== undefined)))
-    await expect(b.select('select 1')).rejects.toBeInstanceOf(Diverged)
-    expect(await lastValueFrom(b.node.verify())).toMatchObject({ groups: [['a'], ['b']] })
-    await lastValueFrom(b.node.repair({ from: 'a' }))
-    expect(await lastValueFrom(a.node.verify())).toMatchObject({ isEqual: true })
-    expect(await b.select('select distinct v from t')).toEqual([{ v: 'a' }])
-  })
+  it(
+    'refuses reads if its fingerprint differs, until it has the database of the other server',
+    LONG,
+    async () => {
+      const net = network()
+      const servers = ['a', 'b'].map((id) =>
+        server(
+          id,
+          ['a', 'b'],
+          net,
+        )({
+          apply: (db) => db.run('insert into t (v) values (?)', id),
+          fingerprint: (db) => db.get<{ v: string }>('select v from t')?.v ?? 0,
+        }),
+      )
+      await Promise.allSettled([1, 2].map((v) => servers[0]!.node.apply(v)))
+      const [a, b] = [servers[0]!, servers[1]!]
+      await firstValueFrom(
+        b.node.status$.pipe(filter(({ difference }) => difference !== undefined)),
+      )
+      await expect(b.select('select 1')).rejects.toBeInstanceOf(Diverged)
+      expect(await lastValueFrom(b.node.verify())).toMatchObject({ groups: [['a'], ['b']] })
+      await lastValueFrom(b.node.repair({ from: 'a' }))
+      expect(await lastValueFrom(a.node.verify())).toMatchObject({ isEqual: true })
+      expect(await b.select('select distinct v from t')).toEqual([{ v: 'a' }])
+    },
+  )
 
   it.each([
     'table "t t" (k, v)',

@@ -18,6 +18,7 @@ import {
   save,
 } from '../../../extensions/testing/laws/storage/run.ts'
 import { runsOf } from '../../support/searches.ts'
+import { LONG } from '../../support/releaseTier.ts'
 
 const directory = temporaryDirectories()
 const SEGMENT = 16 << 10
@@ -93,7 +94,7 @@ describe('a crash', () => {
     expect(deaths).toBeGreaterThan(3 * 30)
   })
 
-  it('a crash leaves the identity of the last durable save, or of the next one', async () => {
+  it('a crash leaves the identity of the last durable save, or of the next one', LONG, async () => {
     const ids = ['00', '11', '22', '33'].map((digits) => digits.repeat(16))
     const saves = ids.map((id, i) =>
       identifying(save(i + 1, 1, 'a', batch(i + 1, 1, [id])), identityOf(id)),

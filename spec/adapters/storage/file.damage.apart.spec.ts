@@ -26,7 +26,7 @@ import {
   run,
   save,
 } from '../../../extensions/testing/laws/storage/run.ts'
-import { RELEASE } from '../../support/releaseTier.ts'
+import { LONG, RELEASE } from '../../support/releaseTier.ts'
 
 const directory = temporaryDirectories()
 const open = (path: string) => file(path, { segmentSize: 16 << 10, unsafeNoFsync: true })
@@ -139,13 +139,17 @@ describe('a torn tail is cut off', () => {
     },
   )
 
-  it('a torn tail is cut off wherever the preallocated zeros begin within the last record [F14]', async () => {
-    const [start, end] = offsets.slice(-2) as [number, number]
-    for (let at = start + 1; at < end; at++) {
-      const bytes = Buffer.from(whole).fill(0, at)
-      if (!bytes.subarray(0, end).equals(whole.subarray(0, end))) await expectCut(bytes)
-    }
-  })
+  it(
+    'a torn tail is cut off wherever the preallocated zeros begin within the last record [F14]',
+    LONG,
+    async () => {
+      const [start, end] = offsets.slice(-2) as [number, number]
+      for (let at = start + 1; at < end; at++) {
+        const bytes = Buffer.from(whole).fill(0, at)
+        if (!bytes.subarray(0, end).equals(whole.subarray(0, end))) await expectCut(bytes)
+      }
+    },
+  )
 
   it('a torn tail is cut off when any one of its sectors did not reach the disk [F14]', async () => {
     const texts = ['\0'.repeat(3000), 'x'.repeat(2000)]

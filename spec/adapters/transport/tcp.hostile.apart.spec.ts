@@ -11,6 +11,7 @@ import { ping, connectRaw, type RawClient } from './rawClient.ts'
 import type { TcpOptions } from '../../../adapters/transport/tcp.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { withFeatures } from '../../../adapters/transport/tcp/features.ts'
+import { LONG } from '../../support/releaseTier.ts'
 
 const { addresses, run, closing } = testServers()
 
@@ -262,38 +263,46 @@ describe('on an open connection', () => {
     expect(a.received).toEqual([])
   })
 
-  it('whole messages arrive however they are cut, and mutated ones never do [F55] [F57] [F58]', async () => {
-    const { a, at } = await alone({ maxFrameBytes: 1 << 20 })
-    const change = fc.record({ at: fc.nat(), by: fc.integer({ min: 1, max: 255 }), cut: fc.nat() })
-    let run = 0
-    await fc.assert(
-      fc.asyncProperty(
-        fc.array(anyMessage, { minLength: 1, maxLength: 4 }),
-        change,
-        async (said, item) => {
-          a.received.length = 0
-          const sheet = new MessageWriter()
-          for (const message of said) sheet.add(message)
-          const wire = Buffer.concat(sheet.finish())
-          const b = await asB(at, `fuzz ${run++}`)
-          const cut = item.cut % wire.length
-          b.write(wire.subarray(0, cut), wire.subarray(cut))
-          await eventually(() => a.received.length === said.length, 'the messages')
-          expect(a.received.map(({ message }) => message)).toEqual(said)
-          const altered = Buffer.from(wire)
-          altered[item.at % wire.length]! ^= item.by
-          b.socket.end(altered)
-          await b.closed()
-          for (const { message } of a.received.slice(said.length))
-            expect(said).toContainEqual(message)
-          expect(a.error).toBeUndefined()
-        },
-      ),
-      { numRuns: 60 },
-    )
-  })
+  it(
+    'whole messages arrive however they are cut, and mutated ones never do [F55] [F57] [F58]',
+    LONG,
+    async () => {
+      const { a, at } = await alone({ maxFrameBytes: 1 << 20 })
+      const change = fc.record({
+        at: fc.nat(),
+        by: fc.integer({ min: 1, max: 255 }),
+        cut: fc.nat(),
+      })
+      let run = 0
+      await fc.assert(
+        fc.asyncProperty(
+          fc.array(anyMessage, { minLength: 1, maxLength: 4 }),
+          change,
+          async (said, item) => {
+            a.received.length = 0
+            const sheet = new MessageWriter()
+            for (const message of said) sheet.add(message)
+            const wire = Buffer.concat(sheet.finish())
+            const b = await asB(at, `fuzz ${run++}`)
+            const cut = item.cut % wire.length
+            b.write(wire.subarray(0, cut), wire.subarray(cut))
+            await eventually(() => a.received.length === said.length, 'the messages')
+            expect(a.received.map(({ message }) => message)).toEqual(said)
+            const altered = Buffer.from(wire)
+            altered[item.at % wire.length]! ^= item.by
+            b.socket.end(altered)
+            await b.closed()
+            for (const { message } of a.received.slice(said.length))
+              expect(said).toContainEqual(message)
+            expect(a.error).toBeUndefined()
+          },
+        ),
+        { numRuns: 60 },
+      )
+    },
+  )
 
-  it('random bytes on many connections do not disturb the other servers', async () => {
+  it('random bytes on many connections do not disturb the other servers', LONG, async () => {
     const peers = await addresses('a', 'b', 'c')
     const [a, c] = [run('a', peers, { helloTimeout: 100 }), run('c', peers)]
     await meet(a, c)

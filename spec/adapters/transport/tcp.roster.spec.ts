@@ -5,6 +5,7 @@ import { clock } from './clock.ts'
 import { heartbeat, roundsFrom, type TestPeer } from './testPeer.ts'
 import { connectRaw, type RawClient } from './rawClient.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
+import { LONG } from '../../support/releaseTier.ts'
 
 const { addresses, run, closing } = testServers()
 
@@ -39,42 +40,46 @@ const PATIENCE_MS = 21_000
 const slow = { backoff: [1_000, 1_000] as const, random: () => 1, connectTimeout: 600_000 }
 
 describe('a discovered peer that is not connected', () => {
-  it('a discovered peer is dialled at once, then after delays, until it was not used for a while', async () => {
-    const [removed, named] = [await door(), await door()]
-    const { scheduler, pass } = clock()
-    const at = await addresses('z')
-    // The server with the greater id waits a moment before it dials, unless it has a message to send.
-    const z = run('z', { z: at['z']!, n: named.at }, { ...slow, scheduler })
-    const calls = async (who: typeof named, more: number): Promise<void> => {
-      const before = who.calls()
-      await eventually(() => {
-        pass(100)
-        return who.calls() >= before + more
-      }, 'calls')
-    }
-    z.sendAt('d', removed.at, heartbeat(1))
-    pass(0)
-    await eventually(() => removed.calls() === 1, 'the first call')
-    expect(named.calls()).toBe(0)
-    await calls(removed, 3)
-    for (let i = 0; i < 4; i++) {
-      pass(PATIENCE_MS / 2)
-      z.send('d', heartbeat(2))
-    }
-    await calls(removed, 3)
+  it(
+    'a discovered peer is dialled at once, then after delays, until it was not used for a while',
+    LONG,
+    async () => {
+      const [removed, named] = [await door(), await door()]
+      const { scheduler, pass } = clock()
+      const at = await addresses('z')
+      // The server with the greater id waits a moment before it dials, unless it has a message to send.
+      const z = run('z', { z: at['z']!, n: named.at }, { ...slow, scheduler })
+      const calls = async (who: typeof named, more: number): Promise<void> => {
+        const before = who.calls()
+        await eventually(() => {
+          pass(100)
+          return who.calls() >= before + more
+        }, 'calls')
+      }
+      z.sendAt('d', removed.at, heartbeat(1))
+      pass(0)
+      await eventually(() => removed.calls() === 1, 'the first call')
+      expect(named.calls()).toBe(0)
+      await calls(removed, 3)
+      for (let i = 0; i < 4; i++) {
+        pass(PATIENCE_MS / 2)
+        z.send('d', heartbeat(2))
+      }
+      await calls(removed, 3)
 
-    pass(PATIENCE_MS)
-    await calls(named, 2)
-    const before = removed.calls()
-    await calls(named, 10)
-    expect(removed.calls()).toBe(before)
+      pass(PATIENCE_MS)
+      await calls(named, 2)
+      const before = removed.calls()
+      await calls(named, 10)
+      expect(removed.calls()).toBe(before)
 
-    z.send('d', heartbeat(3))
-    await calls(named, 2)
-    expect(removed.calls()).toBe(before)
-    z.sendAt('d', removed.at, heartbeat(4))
-    await calls(removed, 2)
-  })
+      z.send('d', heartbeat(3))
+      await calls(named, 2)
+      expect(removed.calls()).toBe(before)
+      z.sendAt('d', removed.at, heartbeat(4))
+      await calls(removed, 2)
+    },
+  )
 
   it('an unused discovered peer is forgotten with its messages; connection numbers still grow', async () => {
     const { scheduler, pass } = clock()
@@ -173,7 +178,7 @@ it('a peer in `peers` is dialled for ever', async () => {
   }
 })
 
-it('a discovered peer that is connected stays, even if no messages are sent', async () => {
+it('a discovered peer that is connected stays, even if no messages are sent', LONG, async () => {
   const at = await addresses('a')
   const a = run('a', at, { idleTimeout: 100 })
   await a.noticed('listening')

@@ -5,6 +5,7 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import { socketAdapter } from '../../../examples/recipes/socketAdapter.ts'
 import { chatClient, httpServer, portOf, threeServers, whenConnected } from './support.ts'
 import type { Replica } from './support.ts'
+import { LONG } from '../../support/releaseTier.ts'
 
 async function serve({ broadcasts }: Replica, prepare = (_: Server): unknown => undefined) {
   const server = httpServer()
@@ -16,40 +17,44 @@ async function serve({ broadcasts }: Replica, prepare = (_: Server): unknown => 
   return { io, errors, port: await portOf(server) }
 }
 
-it("rooms, namespaces and the order of one replica's broadcasts are the same on all replicas", async () => {
-  const { one, two, late } = await threeServers()
-  const servers = await Promise.all([one, two, late].map((replica) => serve(replica)))
-  const [first, second, third] = servers.map(({ io }) => io) as [Server, Server, Server]
-  third.of('/staff')
-  const clients = servers.map(({ port }) => chatClient(port))
-  const staff = chatClient(servers[2]!.port, { path: '/staff' })
-  await whenConnected(...clients, staff)
-  const [a, b, c] = clients.map(({ socket }) => socket.id!) as [string, string, string]
+it(
+  "rooms, namespaces and the order of one replica's broadcasts are the same on all replicas",
+  LONG,
+  async () => {
+    const { one, two, late } = await threeServers()
+    const servers = await Promise.all([one, two, late].map((replica) => serve(replica)))
+    const [first, second, third] = servers.map(({ io }) => io) as [Server, Server, Server]
+    third.of('/staff')
+    const clients = servers.map(({ port }) => chatClient(port))
+    const staff = chatClient(servers[2]!.port, { path: '/staff' })
+    await whenConnected(...clients, staff)
+    const [a, b, c] = clients.map(({ socket }) => socket.id!) as [string, string, string]
 
-  first.in([b, c]).socketsJoin('room')
-  first.to('room').emit('said', 'b and c')
-  first.in(c).socketsLeave('room')
-  first.to('room').emit('said', 'b')
-  first.except(b).emit('said', 'a and c')
-  first.of('/staff').emit('said', 'staff')
-  second.local.emit('said', 'local')
-  const heard = () => [...clients, staff].map((client) => client.heard.flat())
-  await expect
-    .poll(heard)
-    .toEqual([['a and c'], ['local', 'b and c', 'b'], ['b and c', 'a and c'], ['staff']])
+    first.in([b, c]).socketsJoin('room')
+    first.to('room').emit('said', 'b and c')
+    first.in(c).socketsLeave('room')
+    first.to('room').emit('said', 'b')
+    first.except(b).emit('said', 'a and c')
+    first.of('/staff').emit('said', 'staff')
+    second.local.emit('said', 'local')
+    const heard = () => [...clients, staff].map((client) => client.heard.flat())
+    await expect
+      .poll(heard)
+      .toEqual([['a and c'], ['local', 'b and c', 'b'], ['b and c', 'a and c'], ['staff']])
 
-  for (const client of clients) client.heard.length = 0
-  for (let i = 0; i < 30; i++) servers[i % 3]!.io.emit('said', i)
-  await expect.poll(() => heard().map(({ length }) => length)).toEqual([30, 30, 30, 1])
-  for (const numbers of heard().slice(0, 3) as number[][])
-    expect(numbers.toSorted((x, y) => (x % 3) - (y % 3))).toEqual(
-      [0, 1, 2].flatMap((sender) => Array.from({ length: 10 }, (_, i) => 3 * i + sender)),
-    )
+    for (const client of clients) client.heard.length = 0
+    for (let i = 0; i < 30; i++) servers[i % 3]!.io.emit('said', i)
+    await expect.poll(() => heard().map(({ length }) => length)).toEqual([30, 30, 30, 1])
+    for (const numbers of heard().slice(0, 3) as number[][])
+      expect(numbers.toSorted((x, y) => (x % 3) - (y % 3))).toEqual(
+        [0, 1, 2].flatMap((sender) => Array.from({ length: 10 }, (_, i) => 3 * i + sender)),
+      )
 
-  third.in(a).disconnectSockets()
-  await expect.poll(() => clients[0]!.socket.connected).toBe(false)
-  expect(servers.flatMap(({ errors }) => errors)).toEqual([])
-})
+    third.in(a).disconnectSockets()
+    await expect.poll(() => clients[0]!.socket.connected).toBe(false)
+    expect(servers.flatMap(({ errors }) => errors)).toEqual([])
+  },
+)
 
 it('a broadcast goes to those who are in the room at the call', async () => {
   const { io, port } = await serve((await threeServers()).one)
@@ -142,7 +147,7 @@ async function threeAdapters() {
 }
 type Served = Awaited<ReturnType<typeof serve>>
 
-it('serverSideEmit reaches each other replica once, and collects their answers', async () => {
+it('serverSideEmit reaches each other replica once, and collects their answers', LONG, async () => {
   const { first, second, third } = await threeAdapters()
   const heard: unknown[] = []
   for (const [i, { io }] of [first, second, third].entries()) {
@@ -155,17 +160,21 @@ it('serverSideEmit reaches each other replica once, and collects their answers',
   expect(heard.sort()).toEqual([1, 2].map((i) => [i, Buffer.from([1])]))
 })
 
-it('disconnectSockets(true) closes the other namespaces of a connection on another replica', async () => {
-  const { first, second } = await threeAdapters()
-  second.io.of('/staff')
-  const client = chatClient(second.port)
-  const staff = client.socket.io.socket('/staff')
-  await expect.poll(() => client.socket.connected && staff.connected).toBe(true)
-  first.io.disconnectSockets(true)
-  await expect.poll(() => staff.connected).toBe(false)
-})
+it(
+  'disconnectSockets(true) closes the other namespaces of a connection on another replica',
+  LONG,
+  async () => {
+    const { first, second } = await threeAdapters()
+    second.io.of('/staff')
+    const client = chatClient(second.port)
+    const staff = client.socket.io.socket('/staff')
+    await expect.poll(() => client.socket.connected && staff.connected).toBe(true)
+    first.io.disconnectSockets(true)
+    await expect.poll(() => staff.connected).toBe(false)
+  },
+)
 
-it('a request goes on without a replica that has closed, or is silent for 5 s', async () => {
+it('a request goes on without a replica that has closed, or is silent for 5 s', LONG, async () => {
   const { first, second, third, cut, heal } = await threeAdapters()
   await whenConnected(...[first, second, third].map(({ port }) => chatClient(port)))
   const count = async () => (await first.io.fetchSockets()).length

@@ -7,6 +7,7 @@ import { debugFiles } from '../../../cli/cluster/debugFiles.ts'
 import { ask, containing } from '../../kv/support.ts'
 import { counter, kept, places } from '../replica/support.ts'
 import { cli, headers, served, three, token, urlOf } from './support.ts'
+import { LONG } from '../../support/releaseTier.ts'
 
 const says = (text: string, code = 0) => ({ code, text: containing(text) })
 const HEALTHY = says('Healthy. One server to spare.')
@@ -87,7 +88,7 @@ describe('a cluster whose members have no HTTP addresses', () => {
     expect(await cli(c, 'compare')).toEqual(says('equal at index'))
   })
 
-  it('says what a replica waits for before a cluster exists', async () => {
+  it('says what a replica waits for before a cluster exists', LONG, async () => {
     const [first, ...others] = await places(3)
     const start = async (place: typeof first) =>
       urlOf(await kept(replica({ ...place!, name: 'shop-7d9f8c6b5-x2k4p', machine: counter })))

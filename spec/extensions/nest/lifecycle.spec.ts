@@ -20,6 +20,7 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
 import { kept, places } from '../replica/support.ts'
 import { compile, machine, start, type Node } from './apps.ts'
+import { LONG } from '../../support/releaseTier.ts'
 
 it('handlers run only while all providers are whole, and every hook can call the node', async () => {
   const events: string[] = []
@@ -240,7 +241,7 @@ describe.each([
     )
   })
 
-  it('the close finishes a request, and ends a live view', async () => {
+  it('the close finishes a request, and ends a live view', LONG, async () => {
     const { app, ask } = await listen({ leave: { timeout: 600_000 } })
     const pages = app.get(Pages)
     const server = app.getHttpServer() as { listening: boolean }

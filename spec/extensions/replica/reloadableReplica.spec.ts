@@ -4,6 +4,7 @@ import { sqlite } from 'rxraft/machine/sqlite'
 import { reloadableReplica } from 'rxraft/replica'
 import { afterEach, expect, it, vi } from 'vitest'
 import { kept, newDirectory, places } from './support.ts'
+import { LONG } from '../../support/releaseTier.ts'
 
 afterEach(() => vi.unstubAllEnvs())
 
@@ -57,7 +58,7 @@ it('the call after a failed start starts again, also on SQLite', async () => {
   expect(await (await kept(load()())).apply({ type: 'book' })).toBe('booked')
 })
 
-it('an edit of `directory` stops the node that has the port, and can be undone', async () => {
+it('an edit of `directory` stops the node that has the port, and can be undone', LONG, async () => {
   const { directory, ...network } = { ...(await places(1))[0]!, voters: 1 }
   const first = load(directory, 'first', network)
   await (await kept(first())).apply(1)

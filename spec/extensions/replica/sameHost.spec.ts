@@ -19,6 +19,7 @@ import { eventually } from '../../../tools/rig/eventually.ts'
 import { typed } from '../../docs/remedies/stores.ts'
 import { fileIn, flip } from './damaged.ts'
 import { counter, kept, newDirectory, places, secret, withVoters } from './support.ts'
+import { LONG } from '../../support/releaseTier.ts'
 
 const QUIET = { log: false, file: { segmentSize: 1 << 16 } } as const
 
@@ -98,7 +99,7 @@ it('a start moves to the place with the vote, once that is free', async () => {
   expect([placeOf(await starting), await (await starting).apply(1)]).toEqual(['replica-1', 1])
 })
 
-it('a damaged place heals, and so does a first place without its files', async () => {
+it('a damaged place heals, and so does a first place without its files', LONG, async () => {
   const { directory, nodes } = await trio()
   await nodes[1].stop()
   flip(fileIn(join(directory, 'replica-2'), /^\d+\.log$/), 20)
@@ -112,7 +113,7 @@ it('a damaged place heals, and so does a first place without its files', async (
 })
 
 describe('existing data', () => {
-  it('of a single server goes on', async () => {
+  it('of a single server goes on', LONG, async () => {
     const directory = newDirectory()
     const single = await start(directory, { sameHost: false })
     await single.apply(5).then(() => single.leave())
@@ -120,36 +121,44 @@ describe('existing data', () => {
     expect(await nodes[2].apply(0)).toBe(6)
   })
 
-  it('in a directory for each process is not hidden by a new cluster, and goes on as the error says', async () => {
-    const directory = newDirectory()
-    const old = await Promise.all(
-      (await places(3)).map((it, at) =>
-        start('', { ...it, directory: join(directory, String(at)), sameHost: false }),
-      ),
-    )
-    await old[0]!.apply(5)
-    await Promise.all(old.map((node) => node.stop()))
-    await expect(start(directory)).rejects.toThrow('rename them to replica-2, replica-3')
-    for (const at of [0, 1, 2])
-      renameSync(join(directory, `${at}`), join(directory, `replica-${at + 2}`))
-    const [node] = await Promise.all([start(directory), start(directory)])
-    expect(await node.apply(1)).toBe(6)
-  })
+  it(
+    'in a directory for each process is not hidden by a new cluster, and goes on as the error says',
+    LONG,
+    async () => {
+      const directory = newDirectory()
+      const old = await Promise.all(
+        (await places(3)).map((it, at) =>
+          start('', { ...it, directory: join(directory, String(at)), sameHost: false }),
+        ),
+      )
+      await old[0]!.apply(5)
+      await Promise.all(old.map((node) => node.stop()))
+      await expect(start(directory)).rejects.toThrow('rename them to replica-2, replica-3')
+      for (const at of [0, 1, 2])
+        renameSync(join(directory, `${at}`), join(directory, `replica-${at + 2}`))
+      const [node] = await Promise.all([start(directory), start(directory)])
+      expect(await node.apply(1)).toBe(6)
+    },
+  )
 
-  it('of two clusters is refused, and one place goes on alone as the manual says', async () => {
-    const { directory, nodes } = await trio()
-    await nodes[1].apply(1)
-    await Promise.all(nodes.map((node) => node.stop()))
-    const survivor = join(directory, 'replica-2')
-    await typed(`recover --data ${survivor} --unsafe-new-cluster recovered --yes`)
-    await expect(start(directory)).rejects.toThrow('have the data of different clusters')
-    renameSync(directory, `${directory}.old`)
-    renameSync(join(`${directory}.old`, 'replica-2'), directory)
-    const [, joined] = await Promise.all(
-      [1, 2].map(() => start(directory, { cluster: 'recovered' })),
-    )
-    expect(await joined!.apply(1)).toBe(3)
-  })
+  it(
+    'of two clusters is refused, and one place goes on alone as the manual says',
+    LONG,
+    async () => {
+      const { directory, nodes } = await trio()
+      await nodes[1].apply(1)
+      await Promise.all(nodes.map((node) => node.stop()))
+      const survivor = join(directory, 'replica-2')
+      await typed(`recover --data ${survivor} --unsafe-new-cluster recovered --yes`)
+      await expect(start(directory)).rejects.toThrow('have the data of different clusters')
+      renameSync(directory, `${directory}.old`)
+      renameSync(join(`${directory}.old`, 'replica-2'), directory)
+      const [, joined] = await Promise.all(
+        [1, 2].map(() => start(directory, { cluster: 'recovered' })),
+      )
+      expect(await joined!.apply(1)).toBe(3)
+    },
+  )
 })
 
 it('SQLite has a database in each place', async () => {

@@ -9,6 +9,7 @@ import { level } from 'rxraft/storage/level'
 import { lmdb } from 'rxraft/storage/lmdb'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { counter, kept, newDirectory, places, withVoters } from './support.ts'
+import { LONG } from '../../support/releaseTier.ts'
 
 const initial = process.cwd()
 
@@ -64,7 +65,7 @@ it('LevelDB with an absolute path stays where it is', async () => {
   expect(readdirSync(elsewhere)).toEqual([])
 })
 
-it('replicas with relative paths stay where they were called', async () => {
+it('replicas with relative paths stay where they were called', LONG, async () => {
   const all = await places(2)
   const home = moveOn()
   const starts = all.map((place, at) =>

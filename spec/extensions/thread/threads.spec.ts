@@ -15,6 +15,7 @@ import { freePorts } from '../../../tools/rig/ports.ts'
 import { released, temporaryDirectories } from '../../adapters/storage/directories.ts'
 import { add, ITEMS, machine, Refused } from './machine.ts'
 import type { Data } from './module.ts'
+import { LONG } from '../../support/releaseTier.ts'
 
 const directory = temporaryDirectories()
 const [LED, PAUSED, APPLIED, HEAP, LOCKED] = [0, 1, 2, 3, 4]
@@ -100,7 +101,7 @@ it(
   },
 )
 
-it('an application that hangs loses its leadership, its consumer and its lock', async () => {
+it('an application that hangs loses its leadership, its consumer and its lock', LONG, async () => {
   const discover = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
   const [hanging, ...others] = await Promise.all(
     discover.map((listen, i) =>

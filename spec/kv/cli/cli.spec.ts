@@ -8,6 +8,7 @@ import { rxraftIn, rxraft, started } from '../rxraft.ts'
 import { alone, aNumber, containing, listen, start, stopAll } from '../support.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { Stores } from '../../docs/remedies/stores.ts'
+import { LONG } from '../../support/releaseTier.ts'
 
 afterEach(stopAll)
 
@@ -270,7 +271,7 @@ describe('members', () => {
     expect(json).toMatchObject({ index: aNumber, members: [{ id: 'a' }, { id: 'b' }] })
   })
 
-  it('a witness is added with --witness, and listed as one', async () => {
+  it('a witness is added with --witness, and listed as one', LONG, async () => {
     const group = await cluster('ab', 'c')
     await group.leader()
     const servers = `--servers=${'abc'.split('').map((id) => group.server(id).url)}`
@@ -304,7 +305,7 @@ describe('members', () => {
     expect((await cli('priority', 'z', '1')).err).toBe('rxraft: z is not a member\n')
   })
 
-  it('a member change prints its progress, and why it failed', async () => {
+  it('a member change prints its progress, and why it failed', LONG, async () => {
     const { running, cli } = await started()
     for (let i = 0; i < 20; i++) await running.put(`${i}`, 'x')
     const { code, out, err } = await cli(['members', 'add', 'z', '127.0.0.1:1,http://127.0.0.1:2'])
@@ -358,7 +359,7 @@ describe('transfer and snapshot', () => {
 })
 
 describe('status and leader', () => {
-  it('status prints the state of all servers, and leader prints the leader', async () => {
+  it('status prints the state of all servers, and leader prints the leader', LONG, async () => {
     const { running } = await started()
     const servers = `--servers=http://127.0.0.1:1,${running.url}`
     const { code, out } = await rxraft('status', servers)
@@ -378,7 +379,7 @@ describe('status and leader', () => {
     expect(out).toMatch(/^Healthy\. This is the only server\.\na .*\n\nhttp:/)
   })
 
-  it('status explains why there is no leader', async () => {
+  it('status explains why there is no leader', LONG, async () => {
     const { url } = await start({ ...alone(), addresses: {} })
     const { out } = await eventually(async () => {
       const answer = await rxraft('status', '--servers', url)

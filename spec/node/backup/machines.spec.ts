@@ -23,6 +23,7 @@ import { temporaryDirectories } from '../../adapters/storage/directories.ts'
 import { duringTest } from '../../support/duringTest.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { positionsOf } from '../../support/positions.ts'
+import { LONG } from '../../support/releaseTier.ts'
 
 const newDirectory = temporaryDirectories()
 
@@ -75,34 +76,38 @@ describe.each([
   ['a reducer', reducer],
   ['SQLite', database],
 ])('the backup of %s', (_name, machine) => {
-  it('has the state and version of its start, and becomes three equal servers that a fourth can join', async () => {
-    const old = start(machine())
-    await old.apply(5)
-    const backup: Uint8Array[] = []
-    for await (const chunk of old.backup()) if (backup.push(chunk) > 1) await old.apply(1000)
+  it(
+    'has the state and version of its start, and becomes three equal servers that a fourth can join',
+    LONG,
+    async () => {
+      const old = start(machine())
+      await old.apply(5)
+      const backup: Uint8Array[] = []
+      for await (const chunk of old.backup()) if (backup.push(chunk) > 1) await old.apply(1000)
 
-    const [members, at, net] = [['a', 'b', 'c'], new Date(), network()]
-    const nodes = await Promise.all(
-      members.map(async (id) => {
-        const storage = memory()
-        await restoreCluster(storage, { backup, id, members, at })
-        return start(machine(), storage, { id, members, transport: net.join(id) })
-      }),
-    )
-    await nodes[0]!.apply(1)
-    const added = start(machine(), memory(), { id: 'd', members: [], transport: net.join('d') })
-    await eventually(() =>
-      Promise.any(nodes.map((node) => lastValueFrom(node.change({ learners: ['d'] })))).catch(
-        () => undefined,
-      ),
-    )
-    expect(await Promise.all([...nodes, added].map(sumOf))).toEqual([600, 600, 600, 600])
-    expect((await firstValueFrom(added.status$)).machineVersion).toBe(machine().version)
-    expect(await firstValueFrom(nodes[0]!.verify())).toMatchObject({
-      isEqual: true,
-      missing: [],
-    })
-  })
+      const [members, at, net] = [['a', 'b', 'c'], new Date(), network()]
+      const nodes = await Promise.all(
+        members.map(async (id) => {
+          const storage = memory()
+          await restoreCluster(storage, { backup, id, members, at })
+          return start(machine(), storage, { id, members, transport: net.join(id) })
+        }),
+      )
+      await nodes[0]!.apply(1)
+      const added = start(machine(), memory(), { id: 'd', members: [], transport: net.join('d') })
+      await eventually(() =>
+        Promise.any(nodes.map((node) => lastValueFrom(node.change({ learners: ['d'] })))).catch(
+          () => undefined,
+        ),
+      )
+      expect(await Promise.all([...nodes, added].map(sumOf))).toEqual([600, 600, 600, 600])
+      expect((await firstValueFrom(added.status$)).machineVersion).toBe(machine().version)
+      expect(await firstValueFrom(nodes[0]!.verify())).toMatchObject({
+        isEqual: true,
+        missing: [],
+      })
+    },
+  )
 
   it('waits for consumers, which go on after the restore, while a projection is reset and old sessions expire', async () => {
     const old = start(machine())

@@ -15,6 +15,7 @@ import { newDirectory } from '../../../extensions/replica/support.ts'
 import { ALL, booking, changed, first, renamed, type Shop } from './releases.ts'
 import { frozen } from '../../../support/frozen.ts'
 import { runOld } from '../../../support/oldClusters.ts'
+import { LONG } from '../../../support/releaseTier.ts'
 
 const OPTIONS = { id: 'a', log: false } as const
 const SOLD = { '1A': 'ada' }
@@ -97,35 +98,39 @@ describe.each(['this thread', 'a worker thread'])('SQLite in %s', (thread) => {
   // The built package: a worker thread does not compile TypeScript.
   const { sqlite } = createRequire(import.meta.url)('rxraft/machine/sqlite') as typeof entry
 
-  it('commits no failure of a command that has succeeded, when the log rebuilds it', async () => {
-    const directory = newDirectory()
-    async function machine(type: string) {
-      const module = join(directory, `${type}.mjs`)
-      const source = `export const migrations = ['create table seat (seat unique)']
+  it(
+    'commits no failure of a command that has succeeded, when the log rebuilds it',
+    LONG,
+    async () => {
+      const directory = newDirectory()
+      async function machine(type: string) {
+        const module = join(directory, `${type}.mjs`)
+        const source = `export const migrations = ['create table seat (seat unique)']
         export const commands = { ${type}: (db, { seat }) => db.run('insert into seat values (?)', seat) }
         export const queries = { all: (db) => db.all('select seat from seat') }`
-      writeFileSync(module, source)
-      const url = pathToFileURL(module)
-      const options = thread === 'this thread' ? { ...((await import(url.href)) as URL) } : url
-      return sqlite(join(directory, 'shop.db'), options as URL)
-    }
-    const storage = () => file(join(directory, 'log'), small)
-    const seats = [{ seat: '1A' }, { seat: '2B' }]
-    const commands = ['1A', '2B', '1A'].map((seat) => booking(seat))
-    expect(await run(await machine('book'), storage(), { commands })).toEqual(seats)
-    function loseDatabase(): void {
-      for (const name of readdirSync(directory).filter((it) => it.startsWith('shop.db')))
-        rmSync(join(directory, name), { recursive: true })
-    }
-    // The successes lie before an ordinary failure. The second round begins with a database that the log has built.
-    for (let round = 0; round < 2; round++) {
-      expect(await run(await machine('book'), storage())).toEqual(seats)
-      loseDatabase()
-      const error = await run(await machine('reserve'), storage())
-      expect(error).toMatchObject({ ...failed, type: 'book' })
-      expect(await run(await machine('book'), storage())).toEqual(seats)
-    }
-  })
+        writeFileSync(module, source)
+        const url = pathToFileURL(module)
+        const options = thread === 'this thread' ? { ...((await import(url.href)) as URL) } : url
+        return sqlite(join(directory, 'shop.db'), options as URL)
+      }
+      const storage = () => file(join(directory, 'log'), small)
+      const seats = [{ seat: '1A' }, { seat: '2B' }]
+      const commands = ['1A', '2B', '1A'].map((seat) => booking(seat))
+      expect(await run(await machine('book'), storage(), { commands })).toEqual(seats)
+      function loseDatabase(): void {
+        for (const name of readdirSync(directory).filter((it) => it.startsWith('shop.db')))
+          rmSync(join(directory, name), { recursive: true })
+      }
+      // The successes lie before an ordinary failure. The second round begins with a database that the log has built.
+      for (let round = 0; round < 2; round++) {
+        expect(await run(await machine('book'), storage())).toEqual(seats)
+        loseDatabase()
+        const error = await run(await machine('reserve'), storage())
+        expect(error).toMatchObject({ ...failed, type: 'book' })
+        expect(await run(await machine('book'), storage())).toEqual(seats)
+      }
+    },
+  )
 })
 
 it.each(RELEASES)(

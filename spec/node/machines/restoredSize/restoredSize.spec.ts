@@ -5,7 +5,7 @@ import { afterAll, describe, expect, it } from 'vitest'
 import { bundle } from '../../../../tools/rig/bundle.ts'
 import { startNode } from '../../../../tools/rig/child.ts'
 import { forTest } from '../../../support/forTest.ts'
-import { RELEASE } from '../../../support/releaseTier.ts'
+import { LONG, RELEASE } from '../../../support/releaseTier.ts'
 import { removeDirectory } from '../../../support/removeDirectory.ts'
 import { SHAPES } from './shapes.ts'
 
@@ -47,7 +47,9 @@ async function expectCompact(
 }
 
 describe('a restored state needs at most 1.25 times the running memory', () => {
-  it('of a sample', () => expectCompact(['wide rows in a table', 'jobs with once'], 0.2, ['start']))
+  it('of a sample', LONG, () =>
+    expectCompact(['wide rows in a table', 'jobs with once'], 0.2, ['start']),
+  )
   it.for(Object.keys(SHAPES))('of %s', RELEASE, (name) =>
     expectCompact([name], 1, ['start', 'restore', 'install']),
   )
