@@ -154,7 +154,13 @@ type Node = today.RaftNode<unknown, unknown, unknown, unknown>
 
 function start(library: Library, directory: string, machine: unknown, holdLevel = true) {
   const storage = library.file(join(directory, 'log'), SMALL)
-  const node: Node = library.raft({ id: 'a', machine: machine as never, storage, log: false, ...(library === today && { holdLevel }) })
+  const node: Node = library.raft({
+    id: 'a',
+    machine: machine as never,
+    storage,
+    log: false,
+    ...(library === today && { holdLevel }),
+  })
   node.connect()
   if (library === today) onTestFinished(() => node.stop())
   return { node, shop: library.coordinate(node) }
@@ -166,7 +172,11 @@ async function rulesOf(node: Node): Promise<unknown> {
 }
 
 describe.each(['0.2', '101af34', '620b42d'] as const)('coordination of %s', (release) => {
-  it.each(['log', 'snapshot', 'database'].flatMap((kind) => [true, false].map((holdLevel) => ({ kind, holdLevel }))))(
+  it.each(
+    ['log', 'snapshot', 'database'].flatMap((kind) =>
+      [true, false].map((holdLevel) => ({ kind, holdLevel })),
+    ),
+  )(
     'switches its rules, and keeps the jobs of its $kind (holdLevel: $holdLevel)',
     async ({ kind, holdLevel }) => {
       const on = (library: Library, directory: string) =>
@@ -193,7 +203,9 @@ describe.each(['0.2', '101af34', '620b42d'] as const)('coordination of %s', (rel
         },
       )
       const { node } = on(today, directory)
-      await eventually(async () => (await rulesOf(node)) === (holdLevel ? 3 : SETS_WITH_LEVEL.at(-1)))
+      await eventually(
+        async () => (await rulesOf(node)) === (holdLevel ? 3 : SETS_WITH_LEVEL.at(-1)),
+      )
       await node.stop()
       const queue = on(today, directory).shop.queue('q')
       expect(await queue.get({ once: 'x' })).toMatchObject({

@@ -32,7 +32,11 @@ export class DiskServer extends Server {
 
   override start(deploy: Deploy = {}): Promise<void> {
     const { library } = this
-    const settings = { storage: library.file(this.log, SMALL), ...(library === today && { holdLevel: true }), ...deploy.settings }
+    const settings = {
+      storage: library.file(this.log, SMALL),
+      ...(library === today && { holdLevel: true }),
+      ...deploy.settings,
+    }
     return super.start({ ...deploy, library, settings })
   }
 
