@@ -19,12 +19,12 @@ test('the first commands of the deployment page bootstrap a cluster', async () =
   const [, secrets, loop, use] = codeIn('store/README', 'sh')
   await folder.run(secrets!)
   // Each turn of the loop gets a shell of its own, so that the folder can stop its server.
-  const [, numbers, command] = /^for n in (.*); do\s+(.*) &\sdone/s.exec(loop!)!
+  const [, before, numbers, command] = /^(.*)^for n in (.*); do\s+(.*) &\sdone/ms.exec(loop!)!
   for (const n of numbers!.split(' ')) {
     const own = command!.replaceAll('$n', n).replaceAll(/:([78])00([123])/g, (_, kind, server) => {
       return `:${ports[Number(server) - 1 + (kind === '8' ? 3 : 0)]}`
     })
-    folder.start(`exec ${own}`)
+    folder.start(`${before}exec ${own}`)
   }
   const urls = ports.slice(3).map((port) => `http://127.0.0.1:${port}`)
   expect(await succeeds(`export RXRAFT_SERVERS=${urls.join(',')}\n${use}`)).toMatch(/hello$/)

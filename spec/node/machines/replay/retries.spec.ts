@@ -1,4 +1,4 @@
-import type { Session } from 'rxraft'
+import { CommandFailed, type Session } from 'rxraft'
 import { expect, it } from 'vitest'
 import { booking, first, shop, type Booking, type Seats } from './releases.ts'
 import { Theatre } from './theatre.ts'
@@ -27,7 +27,7 @@ it.each([
   while (theatre.errors.c === undefined) {
     attempt('c').subscribe({
       next: (progress) => progress.type === 'applied' && heard.add(progress.result),
-      error: ({ code }: { code: string }) => code === 'command-failed' && heard.add(code),
+      error: (error: unknown) => error instanceof CommandFailed && heard.add(error),
     })
     theatre.cluster.pass(1)
   }
