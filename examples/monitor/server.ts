@@ -14,7 +14,6 @@ const isTarget = (url: string) =>
 const userOf = (token?: string) => (token && new URLSearchParams(USERS).get(token)) || undefined
 // Replaces the user that a page has sent. Returns false if the token has none, as after a logout.
 const setUser = (sent: { user: unknown }, token?: string) => Boolean((sent.user = userOf(token)))
-
 const place = { directory: DATA, discover: PEERS, listen: LISTEN, secret: SECRET }
 const bootstrap = { until: BOOTSTRAP_UNTIL }
 const node = await replica({ machine, ...place, bootstrap, handleSignals: true, pureQueries: true })
