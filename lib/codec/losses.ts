@@ -33,6 +33,8 @@ const hasSymbols = (value: object): boolean => Object.getOwnPropertySymbols(valu
 
 /** Returns what the codec would leave out of an object that it writes without a `toJSON`. */
 export function lossOf(value: object): Loss | undefined {
+  // The codec refuses a promise as a whole, and async hooks give it fields under symbols.
+  if (isInstance<object>(value, Promise) && Object.keys(value).length === 0) return undefined
   // Libraries keep their books under symbols that are not enumerable.
   for (const key of Object.getOwnPropertySymbols(value))
     if (

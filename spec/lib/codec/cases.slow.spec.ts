@@ -89,6 +89,10 @@ describe('a command is refused with its path', () => {
     ['command: a function cannot be replicated', Point],
     ['command.items[1].tag: a symbol cannot be replicated', { items: [1, { tag: Symbol('a') }] }],
     ['command["a b"]: a Promise cannot be replicated', { 'a b': Promise.resolve(1) }],
+    [
+      'command.traced: a Promise cannot be replicated',
+      { traced: Object.assign(Promise.resolve(1), { [Symbol('async_id')]: 7 }) },
+    ],
     ['command.cache: a WeakMap cannot be replicated', { cache: new WeakMap() }],
     ['command.get("a").b: a function cannot be replicated', new Map([['a', { b: sent }]])],
     ['command.keys[0]: a function cannot be replicated', new Map([[sent, 1]])],
