@@ -3,12 +3,7 @@ import type { AppliedBatch } from '../../../lib/protocol/events.ts'
 import type { Stamp } from '../../../lib/protocol/entries/stamps.ts'
 import type { SnapshotChunk } from '../../../lib/protocol/turn.ts'
 import type { Index, Position, Term } from '../../../lib/protocol/types.ts'
-import {
-  ImpureReducer,
-  MachineFailed,
-  SnapshotUnreadable,
-  WrongDatabase,
-} from '../../../lib/protocol/errors.ts'
+import { ImpureReducer, MachineFailed } from '../../../lib/protocol/errors.ts'
 import { versionIn } from '../../../lib/protocol/entries/upgrades.ts'
 import type { Codec } from '../../../lib/codec.ts'
 import type { Spare } from '../../../lib/codec/longPieces.ts'
@@ -17,7 +12,7 @@ import type { Applied } from '../../../lib/types/node.ts'
 import { applyRequests, type Apply } from '../common/deduplication.ts'
 import { compact, noFacts, record, type Facts } from '../common/facts.ts'
 import { advanceClock, withTime } from '../common/logClock.ts'
-import { FactsReader, firstResults, piecesOf } from '../common/travel.ts'
+import { firstResults, piecesOf } from '../common/travel.ts'
 import { undecodable } from '../commandsIn.ts'
 import { DecodedCommands } from '../decodedCommands.ts'
 import { appliedWithoutCommand } from '../common/consumerPositions.ts'
@@ -25,16 +20,15 @@ import { allows } from '../../../lib/protocol/additions/levels/levels.ts'
 import { copyInitial } from '../../../lib/support/copyState.ts'
 import { withEntryLevel } from '../../../lib/support/entryLevel.ts'
 import { ChangedEntries } from './changedEntries.ts'
-import { checkRestored, formOf, type Form } from './forms.ts'
+import { formOf, type Form } from './forms.ts'
 import { Freezer } from './freezer.ts'
 import { withOwnLoose } from './looseValues.ts'
 import { Origins } from './origins.ts'
-import { StateReader } from './stateReader.ts'
-import { ChunkEncoder, ChunkDecoder, type SnapshotPieces } from './chunks.ts'
+import { Restoring } from './restoring.ts'
+import { ChunkEncoder, type SnapshotPieces } from './chunks.ts'
 import { withStamp } from './clock.ts'
 import type { Veto } from '../common/failEntries.ts'
-import { MARKER, matchesMarker } from '../common/marker.ts'
-import type { StoredVersions, VersionCheck } from '../common/storedVersions.ts'
+import type { VersionCheck } from '../common/storedVersions.ts'
 import { appliedUpgrade, checkVersion, failedUpgrade } from '../common/versions.ts'
 import {
   maySloppilyWrite,
@@ -49,7 +43,6 @@ import { separateCopy, thawed, tryUpgrade } from './upgrades.ts'
 import type { Capture, Snapshots } from '../../../operators/engine/effects/snapshots.ts'
 import { rulesOf } from '../../../lib/support/commandRules.ts'
 import { applyFirings, areFirings } from '../timers/firings.ts'
-import { findOrphan } from '../timers/orphans.ts'
 import { TimerCalls } from '../timers/timerCalls.ts'
 
 /** The state machine with its present state. */
@@ -106,9 +99,11 @@ export const createApplication = <S, C, R, Q, A>(
   const calls = new TimerCalls(rulesOf(machine))
   const own =
     machine.clock === true ? beginningCalls(reducerOf(machine), calls) : reducerOf(machine)
-  const guarded = refuseChanges(own, options.isStrict === true || maySloppilyWrite(machine))
+  const freezer = new Freezer()
+  const alwaysTries = options.isStrict === true || maySloppilyWrite(machine)
+  const guarded = refuseChanges(own, () => alwaysTries || freezer.hasLooseVectors)
   const reduce = examine(guarded, calls)
-  return new AppliedMachine(machine, codec, reduce, calls, veto, maxLagBytes, options)
+  return new AppliedMachine(machine, codec, reduce, calls, freezer, veto, maxLagBytes, options)
 }
 
 /** A command may run several times, and only the timers of the last run count. */
@@ -127,10 +122,9 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   isStopping = false
   dropped: Error | undefined
   #held: S | undefined
-  readonly #freezer = new Freezer()
   #facts = noFacts()
   #position: Position = { index: 0, term: 0 }
-  #restoring: RestoringState | undefined
+  #restoring: Restoring<S, C, R, Q, A> | undefined
   /** What the latest restore had left to do after its last chunk. */
   #finishing: Iterator<void, void> | undefined
   #origins: Origins | undefined
@@ -146,6 +140,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     codec: Codec<C>,
     private readonly reduce: Reducer<S, C, R>,
     private readonly calls: TimerCalls,
+    private readonly freezer: Freezer,
     private readonly veto: Veto | undefined,
     private readonly maxLagBytes: number,
     private readonly options: ApplicationOptions,
@@ -167,13 +162,13 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   readonly dropState = (error: Error): void => {
     this.dropped = error
     this.#held = undefined
-    this.#freezer.forget()
+    this.freezer.forget()
     // A machine may keep its drafts under this key.
     this.#run = {}
   }
 
   get pendingBytes(): number {
-    return this.#restoring?.decoder.pendingBytes ?? 0
+    return this.#restoring?.pendingBytes ?? 0
   }
 
   get facts(): Facts {
@@ -199,7 +194,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     )
     this.failures.add(applied, record(this.#facts, applied, this.#stamp, this.maxLagBytes))
     // The batch may have raised the level, or upgraded the state.
-    if (this.#isFrozen) this.#freezer.freeze(this.#held)
+    if (this.#isFrozen) this.freezer.freeze(this.#held)
     return withTime(applied, this.#stamp)
   }
 
@@ -207,7 +202,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     return allows(this.#facts.seal, 'frozenStates')
   }
 
-  readonly lend = <T>(result: T): T => (this.#freezer.hasLoose ? withOwnLoose(result) : result)
+  readonly lend = <T>(result: T): T => (this.freezer.hasLoose ? withOwnLoose(result) : result)
 
   /** Entries that a recovered cluster skips. They age no session. */
   #skip(batch: Batch): AppliedBatch {
@@ -307,7 +302,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
         this.failures.lastMended = index
         throw new Error('this command failed with earlier code, and stays failed')
       }
-      if (this.#isFrozen) this.#freezer.freeze(next)
+      if (this.#isFrozen) this.freezer.freeze(next)
       const result = this.lend(returned)
       this.changed.set(index, next !== this.#held)
       this.#state = next
@@ -349,26 +344,17 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   }
 
   readonly restore = (chunk: SnapshotChunk): void => {
-    const { mark, offset, bytes, isLast } = chunk
-    if (offset === 0 && bytes.length >= MARKER.length && matchesMarker(chunk)) {
-      throw new WrongDatabase(
-        `the snapshot of entry ${mark.index} is that of a durable machine: start this server with that machine`,
+    if (chunk.offset === 0 || this.#restoring === undefined) {
+      this.#restoring = new Restoring(this.machine, chunk, (stored) =>
+        this.options.versionCheck?.checked(stored, this.failures.log),
       )
-    }
-    if (offset === 0 || this.#restoring === undefined) {
-      this.#restoring = { mark, decoder: new ChunkDecoder(), factsReader: new FactsReader() }
       this.#finishing = undefined
     }
     const restoring = this.#restoring
-    const { decoder, factsReader } = restoring
-    for (const piece of decoder.decode(bytes)) {
-      if (factsReader.isDone) this.#readerOf(restoring).add(piece)
-      else factsReader.add(piece)
-      checkVersion(this.machine, factsReader.version, mark.index)
-    }
-    if (!isLast) return
+    restoring.add(chunk.bytes)
+    if (!chunk.isLast) return
     this.#restoring = undefined
-    const steps = this.#replaceState(restoring, offset + bytes.length === 0)
+    const steps = this.#replaceState(restoring, chunk.offset + chunk.bytes.length === 0)
     this.#finishing = steps.next().done === true ? undefined : forgetAtEnd(steps)
   }
 
@@ -376,57 +362,22 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     return this.#finishing
   }
 
-  *#replaceState(restoring: RestoringState, isWitness: boolean): Generator<void, void> {
-    const { mark, factsReader } = restoring
-    const reader = this.#readerOf(restoring)
-    const state = yield* checkRestored(reader, {
-      form: factsReader.first?.form,
-      origins: this.#originsAt(factsReader.version),
-      refuse: refusalOf(mark),
-      warn: (message) => this.options.report?.('restore-differs', message),
-    })
-    const facts = factsReader.facts(mark.index, { partVersions: restoring.partVersions })
-    const orphan = yield* findOrphan(this.machine, facts.timers)
-    if (orphan !== undefined) refusalOf(mark)(orphan)
-    if (allows(facts.seal, 'frozenStates')) yield* this.#freezer.freezeInSteps(state)
+  *#replaceState(restoring: Restoring<S, C, R, Q, A>, isWitness: boolean): Generator<void, void> {
+    const { state, facts } = yield* restoring.finish(
+      this.#originsAt(restoring.version),
+      (message) => this.options.report?.('restore-differs', message),
+    )
+    if (allows(facts.seal, 'frozenStates')) yield* this.freezer.freezeInSteps(state)
     this.#state = state as S
     this.dropped = undefined
     this.#facts = facts
     // Only a database compares stored fingerprints.
     this.#facts.fingerprints = []
     this.isWitness = isWitness
-    this.#position = mark
-  }
-
-  /** The state begins after the facts, whose version says what shape it has. */
-  #readerOf(restoring: RestoringState): StateReader {
-    const { mark, factsReader } = restoring
-    if (restoring.reader !== undefined) return restoring.reader
-    const { first } = factsReader
-    const stored = first?.partVersions ?? first?.form?.partVersions
-    restoring.partVersions = first && this.options.versionCheck?.checked(stored, this.failures.log)
-    return (restoring.reader = new StateReader(
-      machineAt(this.machine, factsReader.version),
-      factsReader.first?.form,
-      refusalOf(mark),
-    ))
+    this.#position = restoring.mark
   }
 
   readonly forget = (before: Index): void => compact(this.#facts, before)
-}
-
-/** A state that is being restored. The pieces of the facts come first. */
-interface RestoringState {
-  reader?: StateReader
-  partVersions?: StoredVersions | undefined
-  readonly mark: Position
-  readonly decoder: ChunkDecoder
-  readonly factsReader: FactsReader<Extras>
-}
-
-/** What a snapshot has beside the facts: do not rename the fields. */
-interface Extras {
-  readonly form?: Form
 }
 
 /** A generator keeps its variables after its end, and so would keep the restored state for ever. */
@@ -439,12 +390,6 @@ function forgetAtEnd(steps: Iterator<void, void>): Iterator<void, void> {
     },
   }
 }
-
-const refusalOf =
-  ({ index }: Position) =>
-  (reason: string): never => {
-    throw new SnapshotUnreadable(index, reason)
-  }
 
 /** Stays synchronous if both sources are. */
 function concatPieces(first: Iterable<unknown>, second: SnapshotPieces): SnapshotPieces {

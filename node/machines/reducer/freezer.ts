@@ -1,7 +1,8 @@
 import { readOnly } from '../../../lib/protocol/support/readOnly.ts'
 import { isTable, TABLE } from '../../../lib/protocol/support/tableMark.ts'
 import { isExactly, isPlainObject } from '../../../lib/protocol/support/values.ts'
-import { isLoose, isVector } from './looseValues.ts'
+import { isLoose } from './looseValues.ts'
+import { isVector, VectorRoom } from './vectors.ts'
 
 type Fields = Readonly<Record<string, unknown>>
 type Collection = ReadonlyMap<unknown, unknown> | ReadonlySet<unknown>
@@ -19,13 +20,20 @@ const WORK_PER_STEP = 4096
  * the state before. Objects of classes stay as they are, with all that they hold.
  */
 export class Freezer {
-  /** A state has had a date, bytes or a vector, which are not frozen. */
+  /** A state has had a date, bytes or a vector that is not frozen. */
   hasLoose = false
   /** It is frozen throughout. `Object.isFrozen` cannot tell that, because an application may freeze the surface alone. */
   #last: unknown
   readonly #known = new WeakSet<object>()
   readonly #waiting: Iterator<unknown>[] = []
   #work = 0
+
+  constructor(private readonly room = new VectorRoom()) {}
+
+  /** Only a trial can then show that a command writes into a vector. */
+  get hasLooseVectors(): boolean {
+    return this.room.isSpent
+  }
 
   freeze(state: unknown): void {
     if (state === this.#last) return
@@ -37,7 +45,7 @@ export class Freezer {
   /** For a state that is new throughout. */
   *freezeInSteps(state: unknown): Generator<void, void> {
     this.forget()
-    const others = new Freezer()
+    const others = new Freezer(this.room)
     others.#waiting.push([state].values())
     for (others.#visitWaiting(); others.#waiting.length > 0; others.#visitWaiting()) yield
     this.hasLoose ||= others.hasLoose
@@ -66,11 +74,15 @@ export class Freezer {
     const start = this.#work
     if (wasFrozen && depth >= CYCLE_DEPTH) this.#known.add(value)
     if (isPlainObject(value)) this.#visitFields(Object.freeze(value) as Fields, before, depth + 1)
-    else if (isExactly(value, Array) && !isVector(value as readonly unknown[]))
+    else if (isExactly(value, Array) && this.#canFreeze(value as readonly unknown[]))
       this.#visitItems(Object.freeze(value) as readonly unknown[], before, depth + 1)
     else if (isCollection(value)) this.#visitCollection(readOnly(value), before, depth + 1)
     else this.hasLoose ||= isTable(value) ? value[TABLE].looseRows > 0 : isLoose(value)
     if (wasFrozen && this.#work - start >= WORK_TO_REMEMBER) this.#known.add(value)
+  }
+
+  #canFreeze(list: readonly unknown[]): boolean {
+    return !isVector(list) || this.room.take(list)
   }
 
   #visitFields(fields: Fields, before: unknown, depth: number): void {

@@ -1,28 +1,13 @@
-// Dates, bytes and vectors are not frozen, so a caller gets copies of them.
+// Dates, bytes and the vectors of a full heap are not frozen, so a caller gets copies of them.
 import { isExactly, isInstance, isPlainObject } from '../../../lib/protocol/support/values.ts'
 import { copyState } from '../../../lib/support/copyState.ts'
 import { findObject } from './findObject.ts'
+import { isVector } from './vectors.ts'
 
 export const isLoose = (value: object): boolean =>
   Array.isArray(value)
     ? isVector(value)
     : ArrayBuffer.isView(value) || isExactly(value, Date) || isInstance(value, ArrayBuffer)
-
-/** It decides whether a command fails, so it is no option. */
-const MIN_VECTOR = 64
-
-/** V8 triples the memory of fractions when it freezes their array, so a state that fits its heap would no longer open. */
-export function isVector(list: readonly unknown[]): boolean {
-  if (list.length < MIN_VECTOR) return false
-  let hasFraction = false
-  for (let i = 0; i < list.length; i++) {
-    // With `list[i]`, V8 would box the fractions too, once this line has seen other kinds of arrays.
-    const item = list.at(i)
-    if (typeof item !== 'number') return false
-    hasFraction ||= (item | 0) !== item
-  }
-  return hasFraction && !Object.isFrozen(list)
-}
 
 /** More objects, or deeper ones, may form a cycle. */
 const [MAX_OBJECTS, MAX_DEPTH] = [65_536, 64]

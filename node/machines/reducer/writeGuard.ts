@@ -1,6 +1,8 @@
 import { isExactly, isPlainObject, prototypeOf } from '../../../lib/protocol/support/values.ts'
 import { isTable } from '../../../lib/protocol/support/tableMark.ts'
+import { copyState } from '../../../lib/support/copyState.ts'
 import { isLoose } from './looseValues.ts'
+import { isVector } from './vectors.ts'
 
 /** The methods of a class may change it in place, and must not do so twice. */
 const CLASS = /* @__PURE__ */ new Proxy(
@@ -27,15 +29,18 @@ export function writesTo<S>(state: S, run: (view: S) => unknown): boolean {
   }
   const originalOf = (value: unknown): unknown => originals.get(value) ?? value
   const viewOf = (value: unknown): unknown => {
-    if (typeof value !== 'object' || value === null || isLoose(value)) return value
-    const isData = Array.isArray(value) || isPlainObject(value)
-    if (originals.has(value)) return value
-    if (!isData && !isSource(value)) return CLASS
+    if (typeof value !== 'object' || value === null || originals.has(value)) return value
     if (!views.has(value)) {
-      views.set(value, isData ? viewOfData(value) : viewOfSource(value))
+      views.set(value, newView(value))
       originals.set(views.get(value), value)
     }
     return views.get(value)
+  }
+  const newView = (value: object): object => {
+    if (Array.isArray(value) || isPlainObject(value)) return viewOfData(value)
+    // The real run may change a date or bytes, and that must happen once.
+    if (isLoose(value)) return copyState(value)
+    return isSource(value) ? viewOfSource(value) : CLASS
   }
   // A proxy must give the very values of a frozen target, so it gets an empty one.
   const viewOfData = (data: object): object =>
@@ -50,9 +55,8 @@ export function writesTo<S>(state: S, run: (view: S) => unknown): boolean {
         const value = viewOf(Reflect.get(data, key))
         return found && { value, enumerable: found.enumerable!, writable: true, configurable }
       },
-      set: (_, key, value) => (Object.isFrozen(data) ? refuse() : Reflect.set(data, key, value)),
-      deleteProperty: (_, key) =>
-        Object.isFrozen(data) ? refuse() : Reflect.deleteProperty(data, key),
+      set: (_, key, value) => (isReadOnly(data) ? refuse() : Reflect.set(data, key, value)),
+      deleteProperty: (_, key) => (isReadOnly(data) ? refuse() : Reflect.deleteProperty(data, key)),
     })
   const viewOfSource = (source: object): object =>
     new Proxy(Object.create(prototypeOf(source)) as object, {
@@ -77,6 +81,9 @@ export function writesTo<S>(state: S, run: (view: S) => unknown): boolean {
   viewInTrial = undefined
   return hasWritten
 }
+
+const isReadOnly = (data: object): boolean =>
+  Object.isFrozen(data) || (Array.isArray(data) && isVector(data))
 
 /** Its methods give out parts of the state. */
 const isSource = (value: object): boolean =>

@@ -34,7 +34,7 @@ export class ReducerReplica<C> implements Replica<C> {
   }
 
   apply(entries: readonly DurableEntry<C>[]): (DurableResult<unknown> & ChangesTimers)[] {
-    const reduce = refuseChanges(reducerOf(this.machine), true)
+    const reduce = refuseChanges(reducerOf(this.machine), () => true)
     const shared = { run: {}, version: this.machine.version ?? 0 }
     const calls = new TimerCalls(rulesOf(this.machine))
     return entries.map(({ command, ...position }) => {

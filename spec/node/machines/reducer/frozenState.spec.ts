@@ -1,4 +1,5 @@
 // The law: nobody changes the state in place.
+import v8 from 'node:v8'
 import { runInThisContext } from 'node:vm'
 import { firstValueFrom } from 'rxjs'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
@@ -10,6 +11,7 @@ import { pack } from '../../../../lib/protocol/batch.ts'
 import { callsSloppyWriter } from '../../../../lib/support/sloppyCode.ts'
 import { createApplication } from '../../../../node/machines/reducer/application.ts'
 import { Freezer, frozen } from '../../../../node/machines/reducer/freezer.ts'
+import { VectorRoom } from '../../../../node/machines/reducer/vectors.ts'
 import { collectGarbage } from '../../../support/memory.ts'
 
 const stateOf = () => ({
@@ -293,16 +295,56 @@ it('dates and bytes reach a caller as copies, and a live query gives values that
   expect(await node.read(null)).toEqual([rowOf()])
 })
 
-it('a vector reaches a caller as a copy', async () => {
-  const vector = () => Array.from({ length: 64 }, (_, i) => 64.5 - i)
-  const node = start<number[], null, null, null, number[]>({
-    initial: [],
-    apply: () => [vector(), null],
-    query: (state) => state,
+describe.each([
+  ['with room', 0],
+  ['in a full heap', Infinity],
+])('a long array of fractions, %s,', (_, used) => {
+  const vector = () => Array.from({ length: 70_000 }, (_, i) => 64.5 - i)
+
+  async function startWith(change: (list: number[]) => void) {
+    const statistics = { ...v8.getHeapStatistics() }
+    vi.spyOn(v8, 'getHeapStatistics').mockImplementation(() => statistics)
+    onTestFinished(() => void vi.restoreAllMocks())
+    const node = start<{ list: number[] }, 'fill' | 'change' | 'copy', null, null, number[]>({
+      initial: { list: [] },
+      apply(state, command) {
+        statistics.used_heap_size = used
+        if (command === 'change') change(state.list)
+        return [{ list: command === 'fill' ? vector() : state.list.slice(0, -1) }, null]
+      },
+      query: (state) => state.list,
+    })
+    await node.apply('fill')
+    return node
+  }
+
+  it.each([
+    'state[0] = 1.5',
+    'state[0] = 1.5; throw new Error("refused")',
+    'state.push(1.5)',
+    'state.reverse()',
+    'state.length = 0',
+  ])('fails a command with `%s`, and stays as it was', async (text) => {
+    const node = await startWith(changeOf(text) as (list: unknown) => void)
+    await expect(node.apply('change')).rejects.toMatchObject(REFUSAL)
+    await node.apply('copy')
+    expect((await node.read(null)).join()).toBe(vector().slice(0, -1).join())
   })
-  await node.apply(null)
-  ;(await node.read(null)).sort()
-  expect(await node.read(null)).toEqual(vector())
+
+  it('reaches a caller frozen, or else as a copy', async () => {
+    const node = await startWith(() => undefined)
+    const list = await node.read(null)
+    expect(Reflect.set(list, 0, 0)).toBe(used > 0)
+    expect((await node.read(null))[0]).toBe(64.5)
+  })
+})
+
+it('a handler of sloppy code changes bytes once, although it is tried first', async () => {
+  const apply = runInThisContext(
+    '(state, _) => { state.bytes[0]++; return [state, state.bytes[0]] }',
+  ) as Machine<{ bytes: Uint8Array }, null, number>['apply']
+  const node = start({ initial: { bytes: new Uint8Array(1) }, apply })
+  expect([await node.apply(null), await node.apply(null)]).toEqual([1, 2])
 })
 
 describe('the freezer', () => {
@@ -312,9 +354,10 @@ describe('the freezer', () => {
     [63, 0.5, true],
     [64, 2 ** 31 - 1, true],
     [64, 'text', true],
-  ])('takes %d numbers that end with %j as frozen: %s', (length, last, isFrozen) => {
+  ])('without room takes %d numbers that end with %j as frozen: %s', (length, last, isFrozen) => {
     const list = [...Array<unknown>(length - 1).fill(1), last]
-    expect(Object.isFrozen(frozen({ list }).list)).toBe(isFrozen)
+    new Freezer(Object.assign(new VectorRoom(), { isSpent: true })).freeze({ list })
+    expect(Object.isFrozen(list)).toBe(isFrozen)
   })
 
   it('ends for cycles, for shared parts and for any depth', () => {
