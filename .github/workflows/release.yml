@@ -42,6 +42,8 @@ jobs:
       - uses: ./.github/actions/setup
       - run: bash .ci/install
       - run: npm ci --ignore-scripts
+      # A release must not rest on what a commit says of itself.
+      - run: rm -f .ci/release-record
       - run: npm run check:release -- "$CHECK" ${SEED:+--seed "$SEED"}
         env:
           CHECK: ${{ matrix.check }}

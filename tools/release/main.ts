@@ -3,6 +3,7 @@ import type { Check } from './check.ts'
 import { checksOf } from './checks.ts'
 import { Inputs } from './inputs.ts'
 import { seedOf } from './keys.ts'
+import { RECORD } from './outcomes.ts'
 import { Release } from './release.ts'
 import { tableOf } from './table.ts'
 import { git, Tree } from './tree.ts'
@@ -51,13 +52,14 @@ async function checkRelease(): Promise<boolean> {
   }
 
   const commit = tree.commit.slice(0, 8)
-  if (git(tree.root, 'status', '--porcelain') !== '')
+  if (git(tree.root, 'status', '--porcelain', '--', `:!${RECORD}`) !== '')
     console.error(`The working tree has uncommitted changes: only commit ${commit} is checked.`)
   const release = new Release(tree, inputs, checks)
   if (!values.list) await release.resume(interruption())
 
   const passed = checks.filter((check) => release.hasPassed(check)).length
   const isRelease = passed === all.length && values.seed === undefined
+  if (isRelease && !values.list) release.tidy()
   console.log(tableOf(release, `Commit ${commit}, Node.js ${process.versions.node}, seed ${seed}`))
   console.log(
     `\n${passed} of ${checks.length} passed.${isRelease ? ` You can release ${commit}.` : ''}`,

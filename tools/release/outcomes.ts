@@ -1,5 +1,4 @@
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
 
 /** `skipped`: none of the file's tests ran. `untagged`: the file loaded, and has no test with the check's tag. */
 const RECORDED = ['passed', 'failed', 'skipped', 'untagged'] as const
@@ -8,19 +7,27 @@ export type State = (typeof RECORDED)[number] | 'not run'
 
 export const isDone = (state: State): boolean => state === 'passed' || state === 'untagged'
 
-/** Keeps each outcome in a file that is named by its key, so that runs can share the folder. */
-export class Outcomes {
-  constructor(readonly folder: string) {}
+/** It is committed, so that a new machine or clone goes on where another has stopped. */
+export const RECORD = '.ci/release-record'
 
-  /** A file that a crash has cut short counts as not run. */
+/** Keeps each outcome in a line that begins with its key. Lines are appended, so that runs can share the file. */
+export class Outcomes {
+  constructor(readonly file: string) {}
+
+  /** The last line of a key counts. One that a crash has cut short counts as not run. */
   get(key: string): State {
-    const path = join(this.folder, key)
-    const text = existsSync(path) ? readFileSync(path, 'utf8') : ''
-    return RECORDED.find((state) => state === text) ?? 'not run'
+    const text = existsSync(this.file) ? readFileSync(this.file, 'utf8') : ''
+    const at = text.lastIndexOf(key)
+    return RECORDED.find((state) => text.startsWith(lineOf(key, state), at)) ?? 'not run'
   }
 
   set(key: string, state: State): void {
-    mkdirSync(this.folder, { recursive: true })
-    writeFileSync(join(this.folder, key), state)
+    appendFileSync(this.file, lineOf(key, state))
+  }
+
+  keepOnly(keys: readonly string[]): void {
+    writeFileSync(this.file, keys.map((key) => lineOf(key, this.get(key))).join(''))
   }
 }
+
+const lineOf = (key: string, state: State): string => `${key} ${state}\n`

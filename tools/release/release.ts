@@ -4,7 +4,7 @@ import { Candidate } from './candidate.ts'
 import type { Check, Command, Specs } from './check.ts'
 import type { Inputs } from './inputs.ts'
 import { keysOf, type Keys } from './keys.ts'
-import { isDone, Outcomes, type State } from './outcomes.ts'
+import { isDone, Outcomes, RECORD, type State } from './outcomes.ts'
 import type { Job } from './runSpecs.ts'
 import type { Tree } from './tree.ts'
 
@@ -20,7 +20,7 @@ export class Release {
     readonly checks: readonly Check[],
   ) {
     this.#folder = join(tree.root, 'data/release')
-    this.#outcomes = new Outcomes(join(this.#folder, 'outcomes'))
+    this.#outcomes = new Outcomes(join(tree.root, RECORD))
     this.#keys = new Map(checks.map((check) => [check, keysOf(check, inputs)]))
   }
 
@@ -39,6 +39,11 @@ export class Release {
   logOf(check: Check): string {
     const id = 'command' in check ? this.#keyOf(check) : this.tree.commit
     return join(this.#folder, `${check.name}-${id.slice(0, 12)}.log`)
+  }
+
+  /** Forgets the outcomes of all other commits and checks. */
+  tidy(): void {
+    this.#outcomes.keepOnly([...this.#keys.values()].flatMap((keys) => [...keys.values()]))
   }
 
   /** Runs all that has not passed for these inputs, until `stop` aborts. */
@@ -77,7 +82,7 @@ export class Release {
   async #runSpecs(check: Specs, candidate: Candidate, stop: AbortSignal): Promise<void> {
     const [remaining, log] = [this.#remaining(check), this.logOf(check)]
     const keys = Object.fromEntries(remaining)
-    const job: Job = { outcomes: this.#outcomes.folder, keys, tag: check.tag }
+    const job: Job = { outcomes: this.#outcomes.file, keys, tag: check.tag }
     const JOB = join(candidate.folder, '.git/job.json')
     writeFileSync(JOB, JSON.stringify(job))
     console.error(

@@ -4,7 +4,7 @@ import { startVitest, type Reporter, type TestModule } from 'vitest/node'
 import { Outcomes, type State } from './outcomes.ts'
 
 export interface Job {
-  /** The folder of the outcomes. */
+  /** The file of the outcomes. */
   readonly outcomes: string
   /** The key of each file to run. */
   readonly keys: Readonly<Record<string, string>>

@@ -1,10 +1,11 @@
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
+import { RECORD } from './outcomes.ts'
 
 export const git = (cwd: string, ...args: readonly string[]): string =>
   execFileSync('git', args, { cwd, encoding: 'utf8', stdio: 'pipe', maxBuffer: 1 << 28 })
 
-/** The files of one commit, read from git, so that no edit in the working tree can change them. */
+/** The files of one commit, read from git, so that no edit in the working tree can change them. The record of the checks is none. */
 export class Tree {
   readonly commit: string
   readonly paths: readonly string[]
@@ -21,6 +22,7 @@ export class Tree {
       const tab = line.indexOf('\t')
       this.#entries.set(line.slice(tab + 1), line.slice(0, tab))
     }
+    this.#entries.delete(RECORD)
     this.paths = [...this.#entries.keys()]
   }
 

@@ -57,6 +57,7 @@ function effectOf(change: Files, project = PROJECT) {
 
 it.each<[string, Files, string[], boolean]>([
   ['nothing', {}, [], false],
+  ['the record', { '.ci/release-record': 'new' }, [], false],
   ['a spec', { [INSTALL]: 'mended' }, [...GATES, INSTALL], false],
   ['a spec that another imports', { [SHARED]: 'mended' }, [...GATES, SHARED, PROCESS], false],
   ['a spec that a mutant names', { [NAMED]: 'mended' }, [...GATES, NAMED, ...MUTANTS], false],

@@ -10,6 +10,8 @@ import {
 } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { expect, it } from 'vitest'
+import { RECORD } from '../../../tools/release/outcomes.ts'
+import { git } from '../../../tools/release/tree.ts'
 import { startNode } from '../../../tools/rig/child.ts'
 import { forTest } from '../../support/forTest.ts'
 import { Repository, type Files } from './repository.ts'
@@ -94,6 +96,18 @@ it('after a spec is mended, only that spec runs again', async () => {
   expect(await check()).toEqual({ ...mended, ran: '', notes: '' })
   expect(await check('--list', '--commit', 'HEAD~1')).toMatchObject({ code: 1, ran: '' })
   expect((await check('size')).table).not.toContain('You can release')
+})
+
+it('a commit takes the record to a new machine, without the outcomes of earlier commits', async () => {
+  const { repository, check } = project([command('x', 'printf x >> ~/runs')])
+  await check()
+  repository.commit({ file: 'new' })
+  expect(await check()).toMatchObject({ code: 0, ran: 'x' })
+  repository.commit({})
+  git(repository.root, 'clean', '-fdx')
+  const { table, ran } = await check()
+  expect([table, ran]).toEqual([expect.stringContaining('You can release'), ''])
+  expect(readFileSync(join(repository.root, RECORD), 'utf8')).toMatch(/^\w+ passed\n$/)
 })
 
 it('a failed command runs again without its progress, and does not stop the others', async () => {
