@@ -103,7 +103,7 @@ export class Freezer {
     const items = itemsOf(list)
     this.#work += items.length
     const atEnd = old.length - items.length
-    for (let i = 0, shift = 0; i < items.length; i++) {
+    for (let i = 0, shift = 0; (i = nextDifference(items, old, i, shift)) < items.length; i++) {
       const item = items[i]
       if (typeof item !== 'object' || item === old[i + shift]) continue
       if (item === old[i + shift + 1]) shift++
@@ -134,6 +134,18 @@ export class Freezer {
 
 /** A longer array may consist of holes, as one with ids for indexes. */
 const MAX_DENSE = 2 ** 24
+
+/** Unlike `===` and `typeof`, `Object.is` does not fetch an object from memory to compare it with itself. */
+function nextDifference(
+  items: readonly unknown[],
+  old: readonly unknown[],
+  i: number,
+  shift: number,
+): number {
+  const end = Math.min(items.length, old.length - shift)
+  while (i < end && Object.is(items[i], old[i + shift])) i++
+  return i
+}
 
 /** V8 copies a frozen array much faster than it reads its items. */
 const itemsOf = (list: readonly unknown[]): readonly unknown[] =>
