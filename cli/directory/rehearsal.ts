@@ -97,8 +97,8 @@ async function nameOfDatabase(machine: Placeable): Promise<string> {
   )
 }
 
-/** What was tried, and what was not. */
-export function describeRehearsal(rehearsal: Rehearsal): string[] {
+/** What was tried, and what was not. `named` are the gaps that the caller prints itself. */
+export function describeRehearsal(rehearsal: Rehearsal, named: readonly string[] = []): string[] {
   const { isSafe, commands, upgrade, unverified, notReplayed } = rehearsal
   const gaps = [
     ...(commands === 0
@@ -117,7 +117,10 @@ export function describeRehearsal(rehearsal: Rehearsal): string[] {
       ? [`The upgrade from version ${upgrade.from} to ${upgrade.to} succeeds on a copy.`]
       : []),
     ...(isSafe
-      ? [...gaps, `The deploy is safe${gaps.length > 0 ? ', as far as this data shows' : ''}.`]
+      ? [
+          ...gaps,
+          `The deploy is safe${gaps.length + named.length > 0 ? ', as far as this data shows' : ''}.`,
+        ]
       : []),
   ]
 }

@@ -2,7 +2,7 @@ import { tmpdir } from 'node:os'
 import type { Command } from 'commander'
 import { verifyBackup, type Index } from 'rxraft'
 import type { Listed } from '../../extensions/archive/catalog.ts'
-import { fromArchive } from '../../extensions/archive/rehearsal/fromArchive.ts'
+import { earlierBases, fromArchive } from '../../extensions/archive/rehearsal/fromArchive.ts'
 import { after, PointUnreachable } from '../../extensions/archive/replay/pointUnreachable.ts'
 import { readLog } from '../../extensions/archive/replay/readLog.ts'
 import type { ReplayContext } from '../../extensions/archive/replay/replay.ts'
@@ -14,7 +14,7 @@ import type { Io } from '../io.ts'
 import { progressPrinter } from '../streams.ts'
 import { formatArchived, readArchived, timelineAt, type ArchivedFlags } from './archived.ts'
 import { describeRehearsal, rehearseOn } from './rehearsal.ts'
-import { codeIn, replaying, STORE_CODE } from './replaying.ts'
+import { codeIn, replaying, STORE_CODE, type Code } from './replaying.ts'
 import { describeUnverified } from './restorePoint.ts'
 
 export interface VerifyFlags extends ArchivedFlags {
@@ -38,7 +38,7 @@ export async function verifyArchive(place: string, flags: VerifyFlags, command: 
   const rehearsal =
     flags.machine === undefined
       ? undefined
-      : await rehearseOn(fromArchive(timeline, backup, last.index), code!)
+      : await rehearseOnArchive(timeline, backup, last.index, code!)
   const isReplayed = code !== undefined && (rehearsal?.problems ?? []).length === 0
   const unverified = isReplayed
     ? await replaying({ code, timeline }, tmpdir(), (context) =>
@@ -56,10 +56,22 @@ export async function verifyArchive(place: string, flags: VerifyFlags, command: 
         ? describeUnverified(unverified)
         : ['To check that your code can replay it, give --machine FILE.']),
       ...(others.length > 0 ? [`Other backups in the lineage ${lineage}:`, ...others] : []),
-      ...(rehearsal ? describeRehearsal({ ...rehearsal, unverified: [] }) : []),
+      ...(rehearsal ? describeRehearsal({ ...rehearsal, unverified: [] }, unverified) : []),
     ].join('\n'),
   )
   return rehearsal
+}
+
+/** Begins as early as the log is whole. */
+async function rehearseOnArchive(timeline: Timeline, backup: Listed, goal: Index, code: Code) {
+  for (const base of await earlierBases(timeline, backup)) {
+    try {
+      return await rehearseOn(fromArchive(timeline, base, goal), code)
+    } catch (error) {
+      if (!(error instanceof PointUnreachable)) throw error
+    }
+  }
+  return rehearseOn(fromArchive(timeline, backup, goal), code)
 }
 
 function backupAt(all: readonly Listed[], index = all.at(-1)!.index, command: Command): Listed {

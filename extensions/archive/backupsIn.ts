@@ -78,5 +78,9 @@ function chosen(backups: readonly Listed[], wanted: string | undefined): string 
     const { index, time } = backups.findLast((it) => it.lineage === lineage)!
     return `${lineage} (last backup at index ${index}, ${new Date(time).toISOString()})`
   })
-  throw new ConfigError('lineage', wanted, `one of ${described.join(', ')}`)
+  throw new ConfigError(
+    'lineage',
+    wanted,
+    `one of ${described.join(', ')}. Each restore begins a lineage, and a cluster that runs has a recent backup`,
+  )
 }

@@ -2,7 +2,8 @@ import { randomUUID } from 'node:crypto'
 import { createWriteStream, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import { lastValueFrom } from 'rxjs'
+import { runInThisContext } from 'node:vm'
+import { filter, firstValueFrom, lastValueFrom } from 'rxjs'
 import { defineMachine, defineUpgrade, raft, type Machine } from 'rxraft'
 import { archive, folder, type Stored } from 'rxraft/archive'
 import { sqlite, type Database } from 'rxraft/machine/sqlite'
@@ -145,6 +146,33 @@ describe('a reducer', () => {
         notReplayed: ['refund'],
       },
     })
+  })
+
+  it('the commands of an archive are tried, although later backups have none', async () => {
+    const places = await stopped(() => shop())
+    for (let i = 0; i < 2; i++) {
+      const node = raft({ id: 'a', machine: shop(), storage: file(places.directory), ...QUICK })
+      node.connect()
+      onTestFinished(() => node.stop())
+      await node.apply({ type: 'refund' })
+      const stored$ = archive(node, folder(places.archive), { backupEvery: 1_000 })
+      await firstValueFrom(stored$.pipe(filter(({ kind }) => kind === 'backup')))
+      await node.stop()
+    }
+    expect(await verify(places.archive, shop())).toMatchObject(
+      verdict(0, /replayed: 5\.\nThe deploy is safe\./),
+    )
+    expect(await verify(places.archive, shop(2))).toMatchObject(
+      verdict(1, /NOT safe:\n- this code gives other data/),
+    )
+  })
+
+  it('a write that JavaScript ignores is found', async () => {
+    const counter = (write: (stock: object) => unknown) =>
+      defineMachine({ initial: { n: 1 }, commands: { sell: (it) => [(write(it), it), 0] } })
+    const { directory } = await stopped(() => counter(() => undefined))
+    const sloppy = runInThisContext('(stock) => { stock.n-- }') as () => void
+    expect(await verify(directory, counter(sloppy))).toMatchObject(verdict(1, /"sell".*in place/))
   })
 
   it('another `initial` is found in a snapshot', async () => {

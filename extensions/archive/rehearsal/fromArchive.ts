@@ -1,7 +1,33 @@
+import { readBackupHeader } from '../../../node/backup/format.ts'
 import type { Listed } from '../catalog.ts'
+import { bytesOf, isDamage, isGone } from '../parts.ts'
 import { Replay } from '../replay/replay.ts'
 import type { Timeline } from '../replay/timeline.ts'
 import type { Applied, History } from './history.ts'
+
+/** Each restart can add a backup, so the last few may have no command between them. */
+const ENOUGH_ENTRIES = 10_000
+
+/**
+ * The backups before `last` on which a rehearsal may begin, with the earliest first. All have the version of `last`,
+ * because a release may have deleted the code of older ones.
+ */
+export async function earlierBases(timeline: Timeline, last: Listed): Promise<Listed[]> {
+  const versionOf = (backup: Listed) =>
+    readBackupHeader(bytesOf(timeline.target, backup)).then(
+      ({ machineVersion }) => machineVersion,
+      (error: unknown) => {
+        if (!isDamage(error) && !isGone(error)) throw error
+      },
+    )
+  const [bases, version] = [[] as Listed[], await versionOf(last)]
+  for (const backup of timeline.backups.filter(({ index }) => index < last.index).reverse()) {
+    if ((await versionOf(backup)) !== version) break
+    bases.unshift(backup)
+    if (last.index - backup.index >= ENOUGH_ENTRIES) break
+  }
+  return bases
+}
 
 /** A backup of an archive, and the log after it up to the stretch with `goal`. */
 export const fromArchive =

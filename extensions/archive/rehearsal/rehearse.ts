@@ -61,14 +61,14 @@ export async function rehearse(history: History, given: PastSettings): Promise<R
   // Other notices are about the copy, or about the past.
   const report = (code: string, message: string) =>
     void (code === 'restore-differs' && problems.push(message))
-  const settings = { ...given, notices: { ...given.notices, report } }
+  const settings = withTrials({ ...given, notices: { ...given.notices, report } })
   let failAtLevel: readonly Failures[] = []
   try {
     await running(history(settings), async (run) => {
       if (await replay(run, found)) await upgrade(run.past, given.machine, found)
     })
     if (found.hasOldRules && problems.length === 0)
-      failAtLevel = await running(history(given), replayAtLevel)
+      failAtLevel = await running(history(withTrials(given)), replayAtLevel)
   } catch (error) {
     if (isOfData(error)) throw error
     problems.push(error instanceof PointUnreachable ? error.problem : messageOf(error))
@@ -82,6 +82,19 @@ export async function rehearse(history: History, given: PastSettings): Promise<R
     unverified: [...found.unverified],
     notReplayed: typesOf(rulesOf(given.machine)).filter((type) => !seen.has(type)),
   }
+}
+
+/** A trial is slow for a large plain state, so only the first commands of each type get one. */
+const TRIALS = 1_000
+
+/** A server cannot see that sloppy code writes to its frozen state, and would lose that write. */
+function withTrials(settings: PastSettings): PastSettings {
+  const counts = new Map<string, number>()
+  const triesFirst = (command: unknown): boolean => {
+    const type = nameOf(command)
+    return counts.set(type, (counts.get(type) ?? 0) + 1).get(type)! <= TRIALS
+  }
+  return { ...settings, triesFirst }
 }
 
 function isOfData(error: unknown): boolean {

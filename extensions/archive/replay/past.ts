@@ -29,7 +29,8 @@ export interface Past extends Pick<MachineDriver<never, unknown>, 'facts' | 'fre
   close(): Promise<void>
 }
 
-export type PastSettings = Settings<unknown, unknown, unknown, unknown, unknown> & Reporting
+export type PastSettings = Settings<unknown, unknown, unknown, unknown, unknown> &
+  Reporting & { readonly triesFirst?: (command: unknown) => boolean }
 
 /** `reader` has read the header. */
 export type OpenPast = (

@@ -37,8 +37,12 @@ export async function pastOfSnapshot(
   chunks: AsyncIterable<Uint8Array> | undefined,
   veto: Veto,
 ): Promise<Past> {
-  const { machine, codec, maxConsumerLagBytes } = settings
-  const options = { versionCheck: new VersionCheck(machine), report: settings.notices.report }
+  const { machine, codec, maxConsumerLagBytes, triesFirst } = settings
+  const options = {
+    versionCheck: new VersionCheck(machine),
+    report: settings.notices.report,
+    triesFirst,
+  }
   const application = createApplication(
     machine,
     codec,

@@ -81,8 +81,8 @@ export interface Application<Q, A> extends Required<Snapshots> {
 }
 
 interface ApplicationOptions {
-  /** Tries each command on a view of the state first, which shows the writes of any sloppy code. */
-  readonly isStrict?: boolean
+  /** Whether to try a command on a view of the state first, which shows the writes of any sloppy code. */
+  readonly triesFirst?: ((command: unknown) => boolean) | undefined
   readonly versionCheck?: VersionCheck
   readonly spare?: (() => Spare) | undefined
   readonly report?: (code: string, message: string) => void
@@ -100,8 +100,11 @@ export const createApplication = <S, C, R, Q, A>(
   const own =
     machine.clock === true ? beginningCalls(reducerOf(machine), calls) : reducerOf(machine)
   const freezer = new Freezer()
-  const alwaysTries = options.isStrict === true || maySloppilyWrite(machine)
-  const guarded = refuseChanges(own, () => alwaysTries || freezer.hasLooseVectors)
+  const isSloppy = maySloppilyWrite(machine)
+  const guarded = refuseChanges(
+    own,
+    (command) => isSloppy || freezer.hasLooseVectors || options.triesFirst?.(command) === true,
+  )
   const reduce = examine(guarded, calls)
   return new AppliedMachine(machine, codec, reduce, calls, freezer, veto, maxLagBytes, options)
 }

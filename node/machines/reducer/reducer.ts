@@ -78,10 +78,10 @@ export const maySloppilyWrite = ({ apply, parts, commandRules }: Written): boole
 
 /** Wraps a reducer so that it fails, and says what to write, if it changes a frozen state in place. */
 export const refuseChanges =
-  <S, C, R>(reduce: Reducer<S, C, R>, triesFirst: () => boolean): Reducer<S, C, R> =>
+  <S, C, R>(reduce: Reducer<S, C, R>, triesFirst: (command: C) => boolean): Reducer<S, C, R> =>
   (state, command, context) => {
     if (!isFrozenEntry()) return reduce(state, command, context)
-    if ((triesFirst() || hasSloppyCode()) && changesInTrial(reduce, state, command, context))
+    if ((triesFirst(command) || hasSloppyCode()) && changesInTrial(reduce, state, command, context))
       throw new TypeError(IN_PLACE)
     try {
       return reduce(state, command, context)

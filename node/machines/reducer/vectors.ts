@@ -18,6 +18,8 @@ export function isVector(list: readonly unknown[]): boolean {
 
 const BYTES_PER_BOX = 16
 const BYTES_PER_LOOK = 2 ** 20
+/** V8 copies a frozen array slowly, so a handler would take longer for this one than for a trial. */
+const MAX_FROZEN = 65_536
 const SHARE_OF_HEAP = 1 / 4
 
 let limit: number | undefined
@@ -25,12 +27,13 @@ let limit: number | undefined
 const usedBytes = (): number =>
   globalThis.process?.getBuiltinModule?.('node:v8').getHeapStatistics().used_heap_size ?? 0
 
-/** Grants memory for frozen vectors, until they would fill a quarter of the heap together with all else. */
+/** Grants memory for frozen vectors, until one is too long, or they would fill a quarter of the heap together with all else. */
 export class VectorRoom {
   isSpent = false
   #sinceLook = 0
 
   take({ length }: readonly unknown[]): boolean {
+    this.isSpent ||= length > MAX_FROZEN
     this.#sinceLook += length * BYTES_PER_BOX
     if (!this.isSpent && this.#sinceLook >= BYTES_PER_LOOK) {
       this.isSpent = usedBytes() + this.#sinceLook > SHARE_OF_HEAP * (limit ??= heapBytes())

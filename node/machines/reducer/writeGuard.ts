@@ -45,7 +45,7 @@ export function writesTo<S>(state: S, run: (view: S) => unknown): boolean {
   // A proxy must give the very values of a frozen target, so it gets an empty one.
   const viewOfData = (data: object): object =>
     new Proxy(Array.isArray(data) ? [] : {}, {
-      get: (_, key) => viewOf(Reflect.get(data, key)),
+      get: (_, key) => copierOf(data, key) ?? viewOf(Reflect.get(data, key)),
       has: (_, key) => key in data,
       ownKeys: () => Reflect.ownKeys(data),
       getPrototypeOf: () => prototypeOf(data),
@@ -81,6 +81,20 @@ export function writesTo<S>(state: S, run: (view: S) => unknown): boolean {
   viewInTrial = undefined
   return hasWritten
 }
+
+const COPIERS: ReadonlySet<PropertyKey> = new Set([
+  'slice',
+  'with',
+  'concat',
+  'toSpliced',
+  Symbol.iterator,
+])
+
+/** Numbers need no views, so these methods can run on the vector itself, which is much faster. */
+const copierOf = (data: object, key: PropertyKey): unknown =>
+  COPIERS.has(key) && Array.isArray(data) && isVector(data)
+    ? (Reflect.get(data, key) as () => unknown).bind(data)
+    : undefined
 
 const isReadOnly = (data: object): boolean =>
   Object.isFrozen(data) || (Array.isArray(data) && isVector(data))

@@ -296,10 +296,11 @@ it('dates and bytes reach a caller as copies, and a live query gives values that
 })
 
 describe.each([
-  ['with room', 0],
-  ['in a full heap', Infinity],
-])('a long array of fractions, %s,', (_, used) => {
-  const vector = () => Array.from({ length: 70_000 }, (_, i) => 64.5 - i)
+  ['with room', 0, 65_536, true],
+  ['in a full heap', Infinity, 65_536, false],
+  ['of great length', 0, 65_537, false],
+])('a long array of fractions, %s,', (_, used, length, isFrozen) => {
+  const vector = () => Array.from({ length }, (_, i) => 64.5 - i)
 
   async function startWith(change: (list: number[]) => void) {
     const statistics = { ...v8.getHeapStatistics() }
@@ -324,6 +325,7 @@ describe.each([
     'state.push(1.5)',
     'state.reverse()',
     'state.length = 0',
+    'state.forEach((it, i, all) => { all[i] = 0 })',
   ])('fails a command with `%s`, and stays as it was', async (text) => {
     const node = await startWith(changeOf(text) as (list: unknown) => void)
     await expect(node.apply('change')).rejects.toMatchObject(REFUSAL)
@@ -334,7 +336,7 @@ describe.each([
   it('reaches a caller frozen, or else as a copy', async () => {
     const node = await startWith(() => undefined)
     const list = await node.read(null)
-    expect(Reflect.set(list, 0, 0)).toBe(used > 0)
+    expect(Reflect.set(list, 0, 0)).toBe(!isFrozen)
     expect((await node.read(null))[0]).toBe(64.5)
   })
 })
