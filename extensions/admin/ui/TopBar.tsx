@@ -14,7 +14,7 @@ interface TopBarProps {
 
 const RIGHTS: Readonly<Record<Visitor['role'], string>> = {
   admin: 'You are an admin.',
-  write: 'You may look, not change.',
+  write: 'You may change data, not the cluster.',
   read: 'You may look, not change.',
 }
 

@@ -6,6 +6,7 @@ import { requestJson } from '../../../extensions/admin/ui/acts/requests.ts'
 import { Refused } from '../../../extensions/admin/ui/connection/refused.ts'
 import type { Connection } from '../../../extensions/admin/ui/types.ts'
 import { secondsLeft, type Item } from './listing.ts'
+import { wordsOf } from './words.ts'
 
 interface KeyQuestionProps {
   readonly connection: Connection
@@ -37,7 +38,11 @@ export function WriteKey({ connection, prefix, item, onClose }: KeyQuestionProps
             ]
           : [{ strong: 'All clients see it at once.' }, ' If the key exists, nothing is written.']
       }
-      command={['put', key || 'KEY', shown, ...flagsFor(item), ...(ttl ? ['--ttl', ttl] : [])]}
+      command={wordsOf(
+        'put',
+        [key || 'KEY', shown],
+        [...flagsFor(item), ...(ttl ? ['--ttl', ttl] : [])],
+      )}
       no={item ? 'Keep the value' : 'Not now'}
       yes={item ? 'Change the value' : 'Write the key'}
       isReady={key !== ''}
@@ -71,7 +76,7 @@ export const DeleteKey = ({
   <Question
     headline={`Delete ${printable(item.key)}?`}
     cost={[{ strong: 'Its value is lost.' }, ' If the key has changed meanwhile, it stays.']}
-    command={['delete', item.key, ...flagsFor(item)]}
+    command={wordsOf('delete', [item.key], flagsFor(item))}
     no="Keep the key"
     yes="Delete the key"
     isDangerous

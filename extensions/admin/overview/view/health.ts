@@ -102,7 +102,7 @@ export const unreachable = (last: Health | undefined, at: number): Health => ({
   headline: 'No server answers.',
   detail: [
     at === 0 ? 'None has answered yet.' : `Last seen at ${formatClock(at)}.`,
-    ' This page keeps trying.',
+    ' This page keeps trying. Servers that it cannot reach may still be serving.',
     ...(last?.cost === undefined ? [] : [` ${lastKnown(last.cost)}`]),
   ],
   ...(last?.cost !== undefined && { cost: last.cost }),

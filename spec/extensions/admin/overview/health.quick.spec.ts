@@ -171,7 +171,7 @@ describe('the first sentence about a cluster', () => {
     expect(bandOf(story.view())).toEqual([
       'outage',
       'No server answers.',
-      'Last seen at 12:00:00. This page keeps trying.',
+      'Last seen at 12:00:00. This page keeps trying. Servers that it cannot reach may still be serving.',
       'any one may fail',
     ])
   })
