@@ -37,7 +37,9 @@ const REST = 40
 /** Reading the rows of tables gets 0.4 %. */
 const REST_OF_ROWS = 250
 /** A lone server may save up this much rest, for some commands in a row. */
-const SAVED_REST: Millis = 400
+const SAVED_REST: Millis = 2_000
+/** Beside the hashing, each digest costs a lone server an event and a new bookmark. */
+const COST_OF_USE: Millis = 0.2
 /** A lone server takes a digest of this cost before it gives a result. */
 const COST_AT_ONCE: Millis = 2
 
@@ -204,7 +206,7 @@ export class Digests {
         this.#isBusy = false
         this.#costs = [this.#costs.at(-1)!, Math.max(took, leastCost(reading))]
         const rested = Math.max(this.#restsUntil, scheduler.now() - SAVED_REST)
-        this.#restsUntil = rested + REST * this.#costs[1]!
+        this.#restsUntil = rested + REST * (this.#costs[1]! + COST_OF_USE)
       }),
       filter(({ index }) => index === this.#begunAt),
       map((taken) => this.#eventOf(taken)),
