@@ -4,7 +4,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
 const LONGEST = [
   '/sweep/sweep.release',
   '/release/sameHost/under',
-  '/release/installFromGit',
+  '/release/install.',
   '/release/site',
   '/e2e/install',
   '/deploys/deploys.',
