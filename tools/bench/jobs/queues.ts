@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { noop } from 'rxjs'
+import { Subscription } from 'rxjs'
 import { coordinate } from 'rxraft/coordination'
 import type { ServerConfig } from '../../rig/jobs/cluster.ts'
 import { connectTo } from '../../rig/jobs/connect.ts'
@@ -67,12 +67,13 @@ async function startNode(config: string): Promise<Shop> {
 async function rxraft(shop: Shop, name: string): Promise<JobQueue> {
   const queue = shop.queue<object, void>(name)
   await queue.counts()
+  const workers = new Subscription()
   return {
     add: (value) => queue.add(value),
     addAll: (values) => queue.addAll(values.map((value) => ({ value }))),
     work: (concurrency, handle, onDone) =>
-      void queue.work(({ value }) => handle(value), { concurrency }).subscribe(onDone),
-    close: noop,
+      workers.add(queue.work(({ value }) => handle(value), { concurrency }).subscribe(onDone)),
+    close: () => workers.unsubscribe(),
   }
 }
 
