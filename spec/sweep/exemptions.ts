@@ -46,14 +46,6 @@ export const EXEMPTIONS: readonly Exemption[] = [
     reason: 'its released error on a closed client is Stopped, and programs may test that code',
   },
   {
-    member: /^operators\.(propose|query)/,
-    state: /^(thread: )?node strict$/,
-    habit: /^unknown option$/,
-    fault: /^only warns$/,
-    reason:
-      'strict covers a node and its methods, and an operator that threw would break released programs',
-  },
-  {
     member: /^node\.onStop$/,
     state: /^thread: \w+ (stopped|failed|fails later)$/,
     habit: /^handler throws$/,

@@ -82,6 +82,8 @@ const changingBorrowed = (change: (item: Item) => void): Habit => ({
     const seen = cell.watch(cell.open(), { next })
     return async () => {
       seen.unsubscribe()
+      // Such a node takes no write, and may show no state either.
+      if (cell.state.outlook === 'refuses') return findMarks(cell)
       await within(1_000, node.apply(put()))
       const isChanged = hasMark(await within(1_000, firstValueFrom(stateOf(cell))))
       if (isChanged) cell.fault('changes the replicated state')
