@@ -11,6 +11,7 @@ import { file } from 'rxraft/storage/file'
 import { Table } from 'rxraft/table'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { releaseFiles } from '../../adapters/machine/sqlite/libsql/releaseFiles.ts'
+import { describeRehearsal } from '../../cli/directory/rehearsal.ts'
 import type { Rehearsal } from '../../extensions/archive/rehearsal/rehearse.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
 import { libraryOf } from '../../tools/rig/released.ts'
@@ -277,6 +278,14 @@ describe('SQLite', () => {
     const more = ['create unique index i on sale (by > 0)']
     expect((await verify(directory, books({ directory: elsewhere, more }))).err).toContain('UNIQUE')
   })
+})
+
+it('a verdict is qualified if the archive has left data unverified', () => {
+  const none = { problems: [], failAtLevel: [], unverified: [], notReplayed: [] }
+  const verdictWith = (places: string[]) =>
+    describeRehearsal({ isSafe: true, commands: 1, ...none }, places).at(-1)
+  expect(verdictWith([])).toBe('The deploy is safe.')
+  expect(verdictWith(['state.prices'])).toBe('The deploy is safe, as far as this data shows.')
 })
 
 it('the commands of a cluster of 0.9 that would fail at level 8 are named', LONG, async () => {
