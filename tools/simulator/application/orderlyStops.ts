@@ -120,7 +120,8 @@ export class OrderlyStops {
 
   /** The last start in which an entry had another effect. Without one, the alarm is false. */
   #oldCode(id: NodeId, alarm: string): Work | undefined {
-    const stop = [...this.#works.get(id)!].findLast((it) => this.#changes(id, it).length > 0)
+    const works = [...(this.#works.get(id) ?? [])]
+    const stop = works.findLast((it) => this.#changes(id, it).length > 0)
     this.stage.demand(stop !== undefined, 'no false alarm', () => `${id} says: ${alarm}`)
     return stop
   }
