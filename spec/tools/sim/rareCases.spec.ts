@@ -163,6 +163,8 @@ it.each([
   ['a deploy takes a bug from a server that needed no repair', 188_899_208],
   ['a voter without a table stands between two whose tables differ', 500_002_685],
   ['a failed command succeeds in a replay that ends before its check', 500_001_963],
+  ['other code runs the commands that a database has acknowledged and lost', 500_081],
+  ['a database has lost a failed command, which succeeds with the next code', 700_218],
 ])('a cluster recovers when %s', (_, seed) => {
   const { nodes, seconds, simulate } = profiles.application
   expect(simulate({ seed, nodes, duration: 1_000 * seconds }).violations).toEqual([])

@@ -22,7 +22,7 @@ export class OrderlyStops {
   readonly #missed = new Set<NodeId>()
   /** The stop with which each server has yet to compare its replay. */
   readonly #open = new Map<NodeId, Stop>()
-  /** The failures that each server had at its start: they stay failures, whatever the code does. */
+  /** The failures that each reducer had at its start: they stay failures, whatever the code does. */
   readonly #saved = new Map<NodeId, readonly Index[]>()
 
   constructor(private readonly stage: Stage) {
@@ -33,7 +33,7 @@ export class OrderlyStops {
       else this.#onRefusal(id, error)
     })
     stage.step$.subscribe(({ id, step, before }) => {
-      if (!stage.world.rules.isDurable && before?.catchUp !== 'done') this.#onReplay(id, step)
+      if (before?.catchUp !== 'done') this.#onReplay(id, step)
     })
   }
 
@@ -71,7 +71,8 @@ export class OrderlyStops {
     const { stage } = this
     for (const event of events) {
       if (event.type !== 'restored') continue
-      this.#saved.set(id, event.failed ?? [])
+      // A database that has lost a failed command runs it again.
+      if (!stage.world.rules.isDurable) this.#saved.set(id, event.failed ?? [])
       this.#missed.delete(id)
       this.#works.set(id, new Set(this.#works.get(id)).add(stage.application.workOf(id)))
     }
