@@ -49,6 +49,11 @@ const REASONS = {
     'a handler has dropped this field of `initial`',
     'Let each handler keep the other fields, as in `{ ...state, seats }`',
   ],
+  // A migration ends a transaction, so the database may have kept some of these effects.
+  database: [
+    'old commands have had other effects',
+    'Start the earlier code again. If that stops too, move the database away, so that the server builds a new one',
+  ],
   command: ['the log has it, and this code lacks it', 'Put its handler back'],
   pieces: ['they need `restore`, which this code lacks', 'Put `snapshot` and `restore` back'],
 } satisfies Record<string, [cause: string, step?: string]>
@@ -84,9 +89,10 @@ export class ReplayDiffers extends RaftError {
     const place = where === undefined ? '' : `, in ${where}`
     const others = peers.length === 0 ? 'this server had before' : `on ${peers.join(', ')}`
     const [cause, step = wayBack(peers, goesOn)] = REASONS[reason]
+    const end = reason === 'database' ? 'This server stops, and keeps its log' : stops(directory)
     super(
       `the replay up to entry ${index} gives another state than ${others}${place}: ${cause}. ` +
-        `${goesOn ? 'This server goes on' : stops(directory)}. ${step}. ${otherCases(index)}`,
+        `${goesOn ? 'This server goes on' : end}. ${step}. ${otherCases(index)}`,
     )
     this.peers = peers
   }

@@ -23,5 +23,5 @@ export function checkSum(state: State, [index, since, sum]: SumAt): boolean {
   const owed = owedSum(state)
   if (owed?.[0] !== index || owed[1] !== since || owed[2] === sum) return true
   if (isAccepted(state, index)) return false
-  throw new ReplayDiffers(index, state.comparison.replay.directory, { where: 'the database' })
+  throw new ReplayDiffers(index, undefined, { where: 'the database', reason: 'database' })
 }

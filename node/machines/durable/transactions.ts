@@ -92,8 +92,15 @@ export class Transactions<C> {
   /** Whether the commit waits until the voters have confirmed this server's state. If they do not, the database stays as it was. */
   get isHeld(): boolean {
     const { machine, replay } = this
-    const canHold = Boolean(machine.commitDelay) && machine.changes !== undefined
+    const mayWait = Boolean(machine.commitDelay) || this.#owesSum
+    const canHold = mayWait && machine.changes !== undefined
     return canHold && replay.isStarting && (this.#open?.bytes ?? 0) < MAX_HELD_BYTES
+  }
+
+  /** Whether the next entry is one that this server has acknowledged before its start, so that no caller waits for its commit. */
+  get #owesSum(): boolean {
+    const next = this.#open ? this.#open.last.index + 1 : (this.backlog.first?.index ?? Infinity)
+    return next <= (this.replay.owedAt ?? 0)
   }
 
   /** Applies the first entries of the backlog, and returns their results. Commits them, unless the machine lets that wait. */
@@ -121,7 +128,8 @@ export class Transactions<C> {
     const index = lastIndexOf(last.batch)
     open.last = { index, term: last.batch.term }
     const canWait = areCommands && open.bytes < MAX_BYTES && index !== fingerprintAt
-    if (!isHeld && (!canWait || !machine.commitDelay)) yield* this.commit(journal)
+    const isDue = machine.commitDelay ? !isHeld && !canWait : !isHeld || !this.#owesSum
+    if (isDue) yield* this.commit(journal)
     else if (isCheck(last.batch)) yield* this.#hashChanges(journal, open, index)
     // The bookmark gets the sum before the callers get their results.
     else yield* this.#takeSum(journal, open, index)

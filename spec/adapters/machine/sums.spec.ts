@@ -1,4 +1,4 @@
-import { cpSync, rmSync } from 'node:fs'
+import { cpSync, renameSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { Diverged, ReplayDiffers } from 'rxraft'
 import { sqlite, type Database } from 'rxraft/machine/sqlite'
@@ -77,10 +77,11 @@ describe.each(drivers)('the sum of changes with %s', (driver) => {
 
 /** Its commands add to one number. A release has a factor for the command 13. */
 const release =
-  (factor: number): Code =>
+  (factor: number, { commitDelay = 20, later = [] as string[] } = {}): Code =>
   (path: string) =>
     sqlite(path, {
-      migrations: ['create table t (n); insert into t values (0)'],
+      commitDelay,
+      migrations: ['create table t (n); insert into t values (0)', ...later],
       apply: (db: Database, by: unknown) =>
         db.run('update t set n = n + ?', by === 13 ? factor * by : Number(by)).changes,
       query: (db, _: unknown) => db.get<{ n: number }>('select n from t')!.n,
@@ -155,8 +156,8 @@ describe('a lone server whose handler is edited', () => {
     return serves
   }
 
-  async function start(servers: Servers, factor: number) {
-    servers.launch('a', release(factor))
+  async function start(servers: Servers, ...code: Parameters<typeof release>) {
+    servers.launch('a', release(...code))
     return (await servers.started('a')).error
   }
 
@@ -186,5 +187,46 @@ describe('a lone server whose handler is edited', () => {
     expect(await start(servers, 2)).toBeInstanceOf(ReplayDiffers)
     expect(await start(servers, 1)).toBeUndefined()
     expect(await read('a')).toBe(13)
+  })
+
+  it.each([0, 20])(
+    'commits nothing before it stops, across several starts in its log, with a commitDelay of %d',
+    async (commitDelay) => {
+      const { servers, directory, apply, read } = await serving({ a: 1 })
+      await apply(13)
+      await servers.stop('a')
+      await start(servers, 1)
+      await apply(1)
+      await servers.stop('a')
+      await servers.time.rest()
+      rmSync(join(directory, 'a.db'))
+      expect(await start(servers, 2, { commitDelay })).toBeInstanceOf(ReplayDiffers)
+      expect(await start(servers, 1, { commitDelay })).toBeUndefined()
+      expect(await read('a')).toBe(14)
+    },
+  )
+
+  it('names the way back if a migration has committed the other effects', async () => {
+    const { servers, directory, apply, read } = await serving({ a: 1 })
+    const migrated = { later: ['create table u (v)'] }
+    await apply(13)
+    await servers.stop('a')
+    await start(servers, 1, migrated)
+    await servers.finish(servers.at('a').node.upgrade(), 'the upgrade')
+    await apply(1)
+    await servers.stop('a')
+    const moveDatabase = async () => {
+      await servers.time.rest()
+      renameSync(join(directory, 'a.db'), join(directory, 'moved.db'))
+    }
+    await moveDatabase()
+    for (const factor of [2, 1]) {
+      const { message } = (await start(servers, factor, migrated)) as ReplayDiffers
+      expect(message).toContain('If that stops too, move the database away')
+      expect(message).not.toContain('changed nothing')
+    }
+    await moveDatabase()
+    expect(await start(servers, 1, migrated)).toBeUndefined()
+    expect(await read('a')).toBe(14)
   })
 })

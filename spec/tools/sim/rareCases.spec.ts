@@ -165,6 +165,7 @@ it.each([
   ['a failed command succeeds in a replay that ends before its check', 500_001_963],
   ['other code runs the commands that a database has acknowledged and lost', 500_081],
   ['a database has lost a failed command, which succeeds with the next code', 700_218],
+  ['a database has committed other effects before its start is refused', 6_384_035],
 ])('a cluster recovers when %s', (_, seed) => {
   const { nodes, seconds, simulate } = profiles.application
   expect(simulate({ seed, nodes, duration: 1_000 * seconds }).violations).toEqual([])

@@ -73,11 +73,9 @@ export class Application {
     this.#comparesChanges = chance.is(0.5)
   }
 
-  /** Whether a database keeps its transaction open during the check of its start. */
+  /** Whether a database may keep its transaction open during the check of its start. */
   get holdsTransactions(): boolean {
-    const { rules, preset } = this.stage.world
-    const canHold = this.#commitDelay > 0 && this.#comparesChanges
-    return rules.isDurable && preset.hasCalmDatabases !== true && canHold
+    return this.stage.world.rules.isDurable && this.#comparesChanges
   }
 
   /** The state of a server right after it has restored a snapshot. */

@@ -80,7 +80,7 @@ export class OrderlyStops {
     if (missed !== undefined && !this.#missed.has(id)) {
       this.#missed.add(id)
       stage.act('changedReplay', id)
-      this.#oldCode(id, `another state after entry ${missed.hash.index}`)
+      this.#oldCode(id, missed.hash.index, `another state after entry ${missed.hash.index}`)
     }
     const stop = this.#open.get(id)
     if (stop === undefined) return
@@ -101,7 +101,7 @@ export class OrderlyStops {
   #onRefusal(id: NodeId, { index, message }: ReplayDiffers): void {
     const { stage } = this
     const { application, acceptedLosses, chance, cluster } = stage
-    const old = this.#oldCode(id, message)
+    const old = this.#oldCode(id, index, message)
     stage.act('refusedState', `${id} at entry ${index}`)
     if (old !== undefined && chance.is(0.7)) application.bugs.set(id, old.bug)
     else acceptedLosses.set(id, Math.max(index, acceptedLosses.get(id) ?? 0))
@@ -120,10 +120,13 @@ export class OrderlyStops {
   }
 
   /** The last start in which an entry had another effect. Without one, the alarm is false. */
-  #oldCode(id: NodeId, alarm: string): Work | undefined {
+  #oldCode(id: NodeId, index: Index, alarm: string): Work | undefined {
+    const { application, world } = this.stage
     const works = [...(this.#works.get(id) ?? [])]
     const stop = works.findLast((it) => this.#changes(id, it).length > 0)
-    this.stage.demand(stop !== undefined, 'no false alarm', () => `${id} says: ${alarm}`)
+    // A database keeps what earlier starts have committed, so the running code need not be the cause.
+    const isTrue = stop !== undefined || (world.rules.isDurable && application.firstSplit <= index)
+    this.stage.demand(isTrue, 'no false alarm', () => `${id} says: ${alarm}`)
     return stop
   }
 
