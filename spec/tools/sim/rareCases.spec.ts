@@ -166,6 +166,7 @@ it.each([
   ['other code runs the commands that a database has acknowledged and lost', 500_081],
   ['a database has lost a failed command, which succeeds with the next code', 700_218],
   ['a database has committed other effects before its start is refused', 6_384_035],
+  ['a repair brings another state before a start has reached its digest', 79],
 ])('a cluster recovers when %s', (_, seed) => {
   const { nodes, seconds, simulate } = profiles.application
   expect(simulate({ seed, nodes, duration: 1_000 * seconds }).violations).toEqual([])

@@ -20,6 +20,8 @@ export class OrderlyStops {
   readonly #works = new Map<NodeId, Set<Work>>()
   /** The servers whose replay has missed its digest, in this start. */
   readonly #missed = new Set<NodeId>()
+  /** The servers that have taken another's state before the end of a start, and so perhaps before their digest. */
+  readonly #repaired = new Set<NodeId>()
   /** The stop with which each server has yet to compare its replay. */
   readonly #open = new Map<NodeId, Stop>()
   /** The failures that each reducer had at its start: they stay failures, whatever the code does. */
@@ -76,6 +78,7 @@ export class OrderlyStops {
       this.#missed.delete(id)
       this.#works.set(id, new Set(this.#works.get(id)).add(stage.application.workOf(id)))
     }
+    if (state.comparison.repair !== undefined) this.#repaired.add(id)
     const { missed } = state.comparison.replay
     if (missed !== undefined && !this.#missed.has(id)) {
       this.#missed.add(id)
@@ -124,8 +127,9 @@ export class OrderlyStops {
     const { application, world } = this.stage
     const works = [...(this.#works.get(id) ?? [])]
     const stop = works.findLast((it) => this.#changes(id, it).length > 0)
-    // A database keeps what earlier starts have committed, so the running code need not be the cause.
-    const isTrue = stop !== undefined || (world.rules.isDurable && application.firstSplit <= index)
+    // A database keeps what earlier starts have committed, and a repair brings what other servers have done.
+    const hasInherited = world.rules.isDurable || this.#repaired.has(id)
+    const isTrue = stop !== undefined || (hasInherited && application.firstSplit <= index)
     this.stage.demand(isTrue, 'no false alarm', () => `${id} says: ${alarm}`)
     return stop
   }
