@@ -53,8 +53,8 @@ export const clients: readonly Mutant[] = [
     defect: 'A client gets the message of what a check has thrown.',
     file: serve('checks'),
     find: '${failure}: see the log of the server',
-    replace: '${failure}${details}',
-    setting: TABLE,
+    replace: '${failure}: ${String(cause)}',
+    setting: { ...TABLE, tests: 'a check that throws' },
   },
   {
     name: 'client-2-result-has-topics',

@@ -56,7 +56,7 @@ export const snapshots: readonly Mutant[] = [
     file: 'lib/protocol/restart.ts',
     find: 'termAt(log, snapshot.index) === snapshot.term ? log : emptyLog(snapshot)',
     replace: 'log.lastIndex >= snapshot.index ? log : emptyLog(snapshot)',
-    setting: tornInstalls,
+    setting: { spec: 'spec/lib/protocol/restore.spec.ts' },
   },
   {
     name: 'ballot-behind-the-snapshot',

@@ -227,7 +227,7 @@ export const tableValues: readonly Mutant[] = [
     file: 'lib/results/kept.ts',
     find: ' || isSingleUse(part)',
     replace: '',
-    setting: { spec, tests: 'in no snapshot' },
+    setting: { spec, tests: 'that the quick search misses' },
   },
   {
     name: 'missed-iterator-is-journalled',

@@ -1,4 +1,6 @@
-import { readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { transform } from 'esbuild'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import packageJson from '../../../package.json' with { type: 'json' }
@@ -7,6 +9,7 @@ import { plant, type Mutant } from '../../../tools/mutants/mutant.ts'
 import { testsOf } from '../../../tools/mutants/stages.ts'
 import { mutants } from '../../../tools/mutants/table.ts'
 import { trial } from '../../../tools/mutants/trial.ts'
+import killingSeeds from '../../../tools/mutants/killingSeeds.json' with { type: 'json' }
 import { rememberSeed, seedsFor } from '../../../tools/mutants/killingSeeds.ts'
 import { parse, type Options } from '../../../tools/mutants/options.ts'
 import { unknownNames } from '../../../tools/mutants/unknownNames.ts'
@@ -64,9 +67,18 @@ describe('a run', () => {
     [2, [2, 1, 3]],
     [9, [9, 1, 2, 3]],
   ])('tries all other seeds after the recorded seed %i', (seed, expected) => {
-    onTestFinished(() => rmSync('data/mutants/of-a-spec'))
-    rememberSeed('of-a-spec', seed)
-    expect(seedsFor('of-a-spec', 3)).toEqual(expected)
+    const folder = mkdtempSync(join(tmpdir(), 'rxraft-seeds-'))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    const file = join(folder, 'seeds.json')
+    writeFileSync(file, '{ "other": 3 }')
+    expect(seedsFor('new', 3, file)).toEqual([1, 2, 3])
+    rememberSeed('new', seed, file)
+    expect([seedsFor('new', 3, file), seedsFor('other', 1, file)]).toEqual([expected, [3, 1]])
+  })
+
+  test('has recorded seeds only for mutants that exist', () => {
+    const names = new Set(mutants.map(({ name }) => name))
+    expect(Object.keys(killingSeeds).filter((name) => !names.has(name))).toEqual([])
   })
 
   test.for(['', 'true'])('reads the verdict of a spec with CI=%s', { tags: 'long' }, async (ci) => {

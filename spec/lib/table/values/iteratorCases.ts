@@ -38,6 +38,12 @@ const HIDDEN: Shape = [
   (list: Items[]) => list[20]!,
 ]
 
+function hiddenPlain(table: Numbered): unknown[] {
+  const rows = table.values()
+  const iterator = { next: () => rows.next(), [Symbol.iterator]: () => rows }
+  return [...new Array<number>(20).fill(0), iterator]
+}
+
 const machineOf = (make: Shape[0]) => ({
   initial: numbered(1),
   apply(table: Numbered) {
@@ -187,11 +193,15 @@ export const iteratorCases: Cases = {
     )
   },
 
-  'a hidden iterator is in no snapshot'() {
-    const server = new Server(machineOf(HIDDEN[0]))
-    const send = server.request(null)
-    send()
-    server.restore()
-    assert.equal(codeOf(send()), 'session-expired')
-  },
+  ...eachOf(
+    { 'the iterator of a table': HIDDEN[0], 'an iterator that is a plain object': hiddenPlain },
+    'no snapshot has %s that the quick search misses',
+    (make) => {
+      const server = new Server(machineOf(make))
+      const send = server.request(null)
+      send()
+      server.restore()
+      assert.equal(codeOf(send()), 'session-expired')
+    },
+  ),
 }
