@@ -104,8 +104,14 @@ it('a thread runs appends and other calls in the order in which they are made', 
   for (const round of ['a', 'aa', 'as', 'sa', 'asa', 'aas', 'a', 'a', 'ssaa'].flatMap((it) => [
     it,
     it,
-  ]))
-    await Promise.all([...round].map((call) => (call === 'a' ? appendOne() : sizeIs(size))))
+  ])) {
+    const calls = Promise.all([...round].map((call) => (call === 'a' ? appendOne() : sizeIs(size))))
+    const onEnd = vi.fn()
+    calls.then(onEnd, onEnd)
+    // A lost call never ends.
+    await expect.poll(() => onEnd).toHaveBeenCalled()
+    await calls
+  }
   await Promise.all([files.close(log), files.close(end)])
   expect([...readFileSync(`${path}/log`)]).toEqual(Array.from({ length: size }, (_, i) => i + 1))
   expect(readFileSync(`${path}/end`, 'utf8')).toBe(String(size))

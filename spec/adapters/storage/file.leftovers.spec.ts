@@ -66,9 +66,11 @@ describe('a copy in two passes', () => {
       'is missing',
     ],
     ['lacks the snapshot', () => without({ ...made.rest, ...whole(1) }, SNAPSHOT), 2, 'is missing'],
-  ])('is refused if it %s', (_, files, number, reason) =>
-    expectRefusal(files(), { file: nameOf(number), reason }),
-  )
+  ])('is refused if it %s', async (_, files, number, reason) => {
+    // A storage that opens such a copy never ends, so this fails sooner.
+    expect((await verify(directoryWith(files()))).problems).not.toEqual([])
+    await expectRefusal(files(), { file: nameOf(number), reason })
+  })
 
   it('is refused beside a segment of another log, which stays', async () => {
     const files = { ...made.rest, [nameOf(1)]: (await logs()).whole[nameOf(1)]! }
