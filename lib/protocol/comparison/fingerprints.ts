@@ -107,7 +107,7 @@ export function reportFingerprints({ fingerprints: { taken } }: State, upTo: Ind
     taken.findLastIndex(({ index }) => index <= upTo),
   )
   const earlier = taken.slice(Math.max(0, at - 8), at).map(({ index, value }) => ({ index, value }))
-  return { fingerprint: taken[at], earlier: taken[at]?.manifest && earlier }
+  return { fingerprint: taken[at], earlier: taken[at] && earlier }
 }
 
 /** Compares the fingerprint of a peer with this server's own at the same entry. */
@@ -128,15 +128,26 @@ export function compareFingerprints(
   if (difference?.isCertain === false || !own !== !other || ours.value === NONE) return before
   if (own ? !difference : ours.value === theirs.value)
     return { agreed: index, ...(own && lackedBy(other!, own)) }
-  const agreed = Math.min(before.agreed, index - 1)
-  if (before.conflict) return { ...before, agreed }
   const isEqual = (it: Fingerprint) =>
     taken.some((own) => own.index === it.index && own.value === it.value)
-  const after = Math.max(agreed, earlier.findLast(isEqual)?.index ?? 0)
-  const values = { kind: 'fingerprint', index, own: ours.value, other: theirs.value } as const
-  const conflict = { ...values, ...(difference && { where: difference.where, after }), foundAt: at }
+  const lastEqual = earlier.findLast(isEqual)?.index ?? 0
+  // The values of a reducer depend on its code, so an earlier one proves no difference.
+  const suspects = own ? [] : earlier.filter((it) => it.index > lastEqual)
+  const values = firstShared(taken, [...suspects, theirs])
+  const agreed = Math.min(before.agreed, values.index - 1)
+  if (before.conflict && before.conflict.index <= values.index) return { ...before, agreed }
+  const after = Math.max(agreed, lastEqual)
+  const foundAt = before.conflict?.foundAt ?? at
+  const conflict = { ...values, ...(difference && { where: difference.where, after }), foundAt }
   const [component] = (own && firstOther(own.components, other!.components)) ?? []
   return { agreed, conflict, ...(component !== undefined && { component }) }
+}
+
+/** A conflict lies as early as possible, because a third voter may lack the later fingerprints, and could not break the tie there. */
+function firstShared(taken: readonly Fingerprint[], theirs: readonly Fingerprint[]) {
+  const ownAt = (index: Index) => taken.find((it) => it.index === index)
+  const { index, value: other } = theirs.find((it) => ownAt(it.index))!
+  return { kind: 'fingerprint', index, own: ownAt(index)!.value, other } as const
 }
 
 /** No digest has confirmed this conflict since the start. */

@@ -58,3 +58,24 @@ it('a quiet server compares an earlier fingerprint if a restart has cost it the 
   servers.start(mended as unknown as Sum, 'c')
   expect(servers.status('c').difference).toBeUndefined()
 })
+
+it.for([...'bc'])(
+  'after a restart %s breaks a tie, although it has lost its last fingerprint',
+  (id) => {
+    const servers = new Servers(repaired, { fingerprintEntries: 4 })
+    const [a, b, c] = [...'abc'].map(() => new SimulatedDatabase(true).machine())
+    const machines = { a: { ...a!, fingerprint: () => 'another' }, b: b!, c: c! }
+    const startAll = (wrap: (machine: typeof b & {}, of: string) => object) => {
+      for (const it of 'abc') servers.stop(it)
+      for (const [of, machine] of Object.entries(machines))
+        servers.start(wrap(machine, of) as unknown as Sum, of)
+    }
+    startAll((machine, of) => ({ ...machine, ...(of === id && losesLastFingerprint(machine)) }))
+    for (const value of 'stuvwxyz') servers.apply(set(value), 'b')
+    while (servers.status('b').appliedIndex % 4 !== 0) servers.apply(set('v'), 'b')
+
+    startAll((machine) => machine)
+    servers.advance(5_000)
+    expect([...'abc'].filter((it) => servers.status(it).difference)).toEqual(['a'])
+  },
+)

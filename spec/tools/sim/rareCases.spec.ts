@@ -172,9 +172,12 @@ it.each([
   expect(simulate({ seed, nodes, duration: 1_000 * seconds }).violations).toEqual([])
 })
 
-it('no database is lost while a corrupt disk has the only other copy', async () => {
+it.each([
+  ['no database is lost while a corrupt disk has the only other copy', 216_434_713],
+  ['a voter that lacks the latest fingerprint breaks a tie', 231_918_006],
+])('%s', async (_, seed) => {
   const { nodes, seconds, simulate } = profiles.everything
-  const { violations } = await simulate({ seed: 216_434_713, nodes, duration: 1_000 * seconds })
+  const { violations } = await simulate({ seed, nodes, duration: 1_000 * seconds })
   expect(violations).toEqual([])
 })
 
