@@ -49,7 +49,6 @@ const REASONS = {
     'a handler has dropped this field of `initial`',
     'Let each handler keep the other fields, as in `{ ...state, seats }`',
   ],
-  // A migration ends a transaction, so the database may have kept some of these effects.
   database: [
     'old commands have had other effects',
     'Start the earlier code again. If that stops too, move the database away, so that the server builds a new one',
@@ -69,6 +68,8 @@ interface Finding {
   readonly peers?: readonly NodeId[]
   /** The server only warns. */
   readonly goesOn?: boolean
+  /** A migration ends a transaction, so a database may have kept some of the other effects. */
+  readonly hasDatabase?: boolean
 }
 
 /**
@@ -84,12 +85,12 @@ export class ReplayDiffers extends RaftError {
     /** The last entry of the replay, and the value for the option `acceptLossUpTo`. */
     readonly index: Index,
     directory?: string,
-    { where, reason = 'handler', peers = [], goesOn = false }: Finding = {},
+    { where, reason = 'handler', peers = [], goesOn = false, hasDatabase }: Finding = {},
   ) {
     const place = where === undefined ? '' : `, in ${where}`
     const others = peers.length === 0 ? 'this server had before' : `on ${peers.join(', ')}`
     const [cause, step = wayBack(peers, goesOn)] = REASONS[reason]
-    const end = reason === 'database' ? 'This server stops, and keeps its log' : stops(directory)
+    const end = stops(directory, hasDatabase ? 'keeps its log' : undefined)
     super(
       `the replay up to entry ${index} gives another state than ${others}${place}: ${cause}. ` +
         `${goesOn ? 'This server goes on' : end}. ${step}. ${otherCases(index)}`,
@@ -127,8 +128,8 @@ export class SnapshotUnreadable extends RaftError {
 
 const PAGE = 'docs/reference/deploy-checks.md#a-server-stops-at-its-start'
 
-const stops = (directory: string | undefined): string =>
-  `This server stops, and has changed nothing${directory === undefined ? '' : ` in ${directory}`}`
+const stops = (directory: string | undefined, promise = 'has changed nothing'): string =>
+  `This server stops, and ${promise}${directory === undefined ? '' : ` in ${directory}`}`
 
 const otherCases = (lastIndex: Index): string =>
   `For other cases, see ${PAGE}, which also explains acceptLossUpTo: ${lastIndex}`

@@ -23,5 +23,6 @@ export function checkSum(state: State, [index, since, sum]: SumAt): boolean {
   const owed = owedSum(state)
   if (owed?.[0] !== index || owed[1] !== since || owed[2] === sum) return true
   if (isAccepted(state, index)) return false
-  throw new ReplayDiffers(index, undefined, { where: 'the database', reason: 'database' })
+  const finding = { where: 'the database', reason: 'database', hasDatabase: true } as const
+  throw new ReplayDiffers(index, state.comparison.replay.directory, finding)
 }

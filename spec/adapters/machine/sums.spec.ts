@@ -133,6 +133,19 @@ describe('a server whose database differs', () => {
   })
 })
 
+it('a start that its peers outvote does not claim that its database is unchanged', async () => {
+  const { servers, directory, apply } = await serving({ a: 1, b: 1, c: 1 })
+  await servers.stop('c')
+  await servers.time.pass(1_000)
+  await apply(13)
+  await servers.time.rest()
+  rmSync(join(directory, 'c.db'))
+  servers.launch('c', release(2))
+  const { peers, message } = (await servers.started('c')).error as ReplayDiffers
+  expect(peers).not.toEqual([])
+  expect(message).toContain('This server stops, and keeps its log')
+})
+
 describe('a lone server whose handler is edited', () => {
   /** The process ends right after the result, before the commit. */
   async function killed() {
