@@ -5,6 +5,7 @@ import { leaderOf, type State } from '../state.ts'
 import { peerOf } from './peers.ts'
 import type { Comparison, Poll } from './state/comparison.ts'
 import type { Check } from './state/replay.ts'
+import { checkOfTie } from './ties.ts'
 import { update, type Turn } from '../turn.ts'
 import type { Millis, NodeId } from '../types.ts'
 
@@ -61,7 +62,7 @@ function askPeer(turn: Turn, id: NodeId): Turn {
     // A restart can cost a database its latest fingerprint, which it then could not compare.
     fingerprinted: fingerprints.taken.at(-1)?.index,
     level: LATEST_LEVEL,
-    checked: ownCheck(turn.state)?.index,
+    checked: (ownCheck(turn.state) ?? checkOfTie(turn.state))?.index,
   })
 }
 

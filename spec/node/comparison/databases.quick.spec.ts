@@ -79,3 +79,29 @@ it.for([...'bc'])(
     expect([...'abc'].filter((it) => servers.status(it).difference)).toEqual(['a'])
   },
 )
+
+it.each([
+  ['agrees', undefined, ['c']],
+  ['has no fingerprint', { fingerprint: undefined }, ['a', 'c']],
+  ['has a third state', { fingerprint: () => 'a third' }, ['a', 'c']],
+])(
+  'a check decides a tie, and is not repeated for ever, if the third voter %s',
+  (_, own, differing) => {
+    const servers = new Servers(repaired, { fingerprintEntries: 16 })
+    const [a, b, c] = [...'abc'].map(() => new SimulatedDatabase(true).machine())
+    // A start holds the transaction of a machine with these fields, and so takes no fingerprint.
+    const held = { changes: () => 0, commitDelay: 20 }
+    const start = (id: string, machine: object) =>
+      servers.start({ ...machine, ...held } as unknown as Sum, id)
+    for (const id of 'abc') servers.stop(id)
+    start('a', a!)
+    start('c', { ...c!, fingerprint: () => 'another' })
+    while (servers.status('a').appliedIndex < 16) servers.apply(set('v'))
+    expect([...'ac'].filter((id) => servers.status(id).difference)).toEqual(['a', 'c'])
+
+    start('b', { ...b!, ...own })
+    servers.advance(10_000)
+    expect([...'abc'].filter((id) => servers.status(id).difference)).toEqual(differing)
+    expect(servers.status('a').appliedIndex).toBeLessThanOrEqual(20)
+  },
+)

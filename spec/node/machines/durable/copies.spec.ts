@@ -62,7 +62,8 @@ it('a repair ends a difference at a fingerprint that its source has lost in a re
   c.start(garbles)
   await servers.advance(100)
   await passFingerprint(a)
-  a.start()
+  // With a new fingerprint, a check would break the tie.
+  a.start(() => ({ fingerprint: undefined as never }))
   await servers.advance(1_000)
   await servers.settle(lastValueFrom(a.node.transfer('b')))
   await servers.advance(2_000)
