@@ -129,6 +129,8 @@ export type Event =
   | StateLostEvent
   /** The machine's database has committed a transaction, or was replaced. */
   | { readonly type: 'changesHashed'; readonly at: Millis; readonly changes: Changes }
+  /** It has another sum of changes than this server has acknowledged before its start. */
+  | { readonly type: 'sumMissed'; readonly at: Millis }
   /** The state machine has hashed its state at a barrier. */
   | { readonly type: 'hashed'; readonly at: Millis; readonly hash: StateHash }
   /** It has begun to take a manifest at a check. */

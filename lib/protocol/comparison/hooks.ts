@@ -31,7 +31,7 @@ import {
   writeForRepair,
 } from './repair.ts'
 import { addDoubts, checkReplay } from './replay.ts'
-import { addCheck, awaitCheck, checkStart } from './startCheck.ts'
+import { addCheck, awaitCheck, checkStart, missSum } from './startCheck.ts'
 import { transferIfUnready } from './unreadyLeader.ts'
 
 export { askBeforeBootstrap, askForVersions } from './compare.ts'
@@ -81,6 +81,7 @@ type OwnEvent =
   | 'bookmarked'
   | 'stateLost'
   | 'changesHashed'
+  | 'sumMissed'
   | 'hashed'
   | 'scanning'
   | 'scanned'
@@ -111,6 +112,8 @@ export function handle(turn: Turn, event: Extract<Event, { type: OwnEvent }>): T
       return loseState(turn, event)
     case 'changesHashed':
       return update(turn, { comparison: { changes: event.changes } })
+    case 'sumMissed':
+      return missSum(turn)
     case 'hashed':
       return addHash(turn, event.hash)
     case 'scanning':

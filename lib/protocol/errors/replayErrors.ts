@@ -89,7 +89,7 @@ export class ReplayDiffers extends RaftError {
   ) {
     const place = where === undefined ? '' : `, in ${where}`
     const others = peers.length === 0 ? 'this server had before' : `on ${peers.join(', ')}`
-    const [cause, step = wayBack(peers, goesOn)] = REASONS[reason]
+    const [cause, step = wayBack(peers, goesOn, hasDatabase)] = REASONS[reason]
     const end = stops(directory, hasDatabase ? 'keeps its log' : undefined)
     super(
       `the replay up to entry ${index} gives another state than ${others}${place}: ${cause}. ` +
@@ -100,14 +100,14 @@ export class ReplayDiffers extends RaftError {
 }
 
 /** Servers that have all got the same release would outvote the first one that goes back. */
-function wayBack(peers: readonly NodeId[], goesOn: boolean): string {
+function wayBack(peers: readonly NodeId[], goesOn: boolean, hasDatabase = false): string {
   if (peers.length === 0)
     return goesOn
       ? 'If that is not intended, start the earlier code again'
       : 'Start the earlier code again. A lone replica keeps its data through an edit if it has stopped gracefully, as with handleSignals: true'
-  return goesOn
-    ? 'Call node.promises.verify() to see which servers differ'
-    : `Undo the change of the code: on this server if it has just got one, and otherwise on ${peers.join(', ')} together`
+  if (goesOn) return 'Call node.promises.verify() to see which servers differ'
+  const undo = `Undo the change of the code: on this server if it has just got one, and otherwise on ${peers.join(', ')} together`
+  return hasDatabase ? `${undo}. If it still stops then, move its database away` : undo
 }
 
 /** This code cannot restore a snapshot that other code has taken. The node stops, and its data stays as it was. */

@@ -70,12 +70,13 @@ export class Database<C> {
   #rebuildsUpTo: Index = 0
   /** The open transaction has a failure or a migration. */
   #hasUnsaved = false
+  #hasBegun = false
   #syncing: Awaitable<void> = undefined
 
   constructor(
     private readonly machine: DurableMachine<C, unknown, never, unknown>,
     private readonly settings: EngineSettings & Reporting & { readonly codec: Codec<C> },
-    replay: Replaying,
+    private readonly replay: Replaying,
     private readonly host: DurableHost,
     checks: Checks,
     veto?: Veto,
@@ -236,6 +237,7 @@ export class Database<C> {
   *applyNext(log: Log): Task<readonly AppliedBatch[]> {
     const { backlog, journal } = this
     this.isWitness ||= backlog.first!.kind === 'withheld'
+    if (!this.#hasBegun) this.#checkStoredSum()
     if (!this.isWitness && backlog.first!.index > this.index) {
       journal.setCluster(this.#cluster ?? journal.cluster)
       const { outcomes } = journal.facts
@@ -256,6 +258,13 @@ export class Database<C> {
       skipped.push({ batch, results: [], isCovered: !this.isWitness })
     }
     return skipped
+  }
+
+  #checkStoredSum(): void {
+    this.#hasBegun = true
+    const { since, regular } = this.journal.facts.changes
+    const stored = regular.find(([index]) => index === this.replay.owedAt)
+    if (stored) this.replay.checkStoredSum?.([stored[0], since, stored[1]])
   }
 
   /** Call it between transactions. */

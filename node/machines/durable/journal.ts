@@ -145,6 +145,11 @@ export class Journal {
     this.facts.changes = addChanges(this.facts.changes, index, hash, isRegular)
   }
 
+  /** A row has only the last sum of its transaction, and a checkpoint has all. */
+  keepChanges(): void {
+    this.#needsCheckpoint = true
+  }
+
   get evidence(): Evidence | undefined {
     return this.#evidence
   }

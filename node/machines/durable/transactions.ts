@@ -92,15 +92,15 @@ export class Transactions<C> {
   /** Whether the commit waits until the voters have confirmed this server's state. If they do not, the database stays as it was. */
   get isHeld(): boolean {
     const { machine, replay } = this
-    const mayWait = Boolean(machine.commitDelay) || this.#owesSum
+    const mayWait = Boolean(machine.commitDelay) || this.#isInDoubt
     const canHold = mayWait && machine.changes !== undefined
     return canHold && replay.isStarting && (this.#open?.bytes ?? 0) < MAX_HELD_BYTES
   }
 
-  /** Whether the next entry is one that this server has acknowledged before its start, so that no caller waits for its commit. */
-  get #owesSum(): boolean {
+  /** Whether the database has yet to reach the sum that this server has acknowledged before its start, or has missed it. */
+  get #isInDoubt(): boolean {
     const next = this.#open ? this.#open.last.index + 1 : (this.backlog.first?.index ?? Infinity)
-    return next <= (this.replay.owedAt ?? 0)
+    return next <= (this.replay.owedAt ?? 0) || this.replay.isMissed === true
   }
 
   /** Applies the first entries of the backlog, and returns their results. Commits them, unless the machine lets that wait. */
@@ -127,8 +127,9 @@ export class Transactions<C> {
     const last = applied.at(-1)!
     const index = lastIndexOf(last.batch)
     open.last = { index, term: last.batch.term }
+    yield* this.#checkOwedSum(journal, open, index)
     const canWait = areCommands && open.bytes < MAX_BYTES && index !== fingerprintAt
-    const isDue = machine.commitDelay ? !isHeld && !canWait : !isHeld || !this.#owesSum
+    const isDue = machine.commitDelay ? !isHeld && !canWait : !isHeld || !this.#isInDoubt
     if (isDue) yield* this.commit(journal)
     else if (isCheck(last.batch)) yield* this.#hashChanges(journal, open, index)
     // The bookmark gets the sum before the callers get their results.
@@ -186,6 +187,15 @@ export class Transactions<C> {
     this.replay.checkSum?.(open.sum)
   }
 
+  /** A migration or a barrier can force a commit after a missed sum, and the next start must then find it. */
+  *#checkOwedSum(journal: Journal, open: OpenTransaction, index: Index): Task {
+    if (index !== this.replay.owedAt) return
+    yield* this.#takeSum(journal, open, index)
+    if (!this.replay.isMissed) return
+    yield* this.#hashChanges(journal, open, index, true)
+    journal.keepChanges()
+  }
+
   *#applyCommands(
     journal: Journal,
     open: OpenTransaction,
@@ -223,10 +233,10 @@ export class Transactions<C> {
       const finished = pending.finish(results)
       yield* this.replay.check(finished, journal.facts.outcomes)
       applied.push(...finished)
-      // A commit here would report results in two turns, and their callers would go on in ever smaller batches.
       const last = lastIndexOf(applied.at(-1)!.batch)
+      yield* this.#checkOwedSum(journal, open, last)
+      // A commit here would report results in two turns, and their callers would go on in ever smaller batches.
       if (last === hashAt || isCommon) yield* this.#hashChanges(journal, open, last, true)
-      else if (last === owedAt) yield* this.#takeSum(journal, open, last)
     } while (hasMore(lastIndex) && scheduler.now() < deadline)
     return applied
   }

@@ -144,6 +144,7 @@ it('a start that its peers outvote does not claim that its database is unchanged
   const { peers, message } = (await servers.started('c')).error as ReplayDiffers
   expect(peers).not.toEqual([])
   expect(message).toContain('This server stops, and keeps its log')
+  expect(message).toContain('If it still stops then, move its database away')
 })
 
 describe('a lone server whose handler is edited', () => {

@@ -79,11 +79,12 @@ export class OrderlyStops {
       this.#works.set(id, new Set(this.#works.get(id)).add(stage.application.workOf(id)))
     }
     if (state.comparison.repair !== undefined) this.#repaired.add(id)
-    const { missed } = state.comparison.replay
+    const { missed, sum } = state.comparison.replay
     if (missed !== undefined && !this.#missed.has(id)) {
       this.#missed.add(id)
       stage.act('changedReplay', id)
-      this.#oldCode(id, missed.hash.index, `another state after entry ${missed.hash.index}`)
+      const index = missed.hash?.index ?? sum![0]
+      this.#oldCode(id, index, `another state after entry ${index}`)
     }
     const stop = this.#open.get(id)
     if (stop === undefined) return

@@ -7,8 +7,8 @@ export interface Replay {
   readonly past?: Past | undefined
   /** From the bookmark, until it is compared. The machine gets no later entry before that. */
   readonly hash?: HashAt | undefined
-  /** The same, if the replay has missed it. The server stops, unless a voter that serves has its new state. */
-  readonly missed?: { readonly hash: HashAt; readonly mismatch: Mismatch } | undefined
+  /** The replay has missed that digest, or the sum. The server stops, unless a voter that serves has its new state. */
+  readonly missed?: { readonly hash?: HashAt; readonly mismatch: Mismatch } | undefined
   /** From the bookmark of a database, whose driver compares it. */
   readonly sum?: SumAt | undefined
   /** Where the storage is, for errors. */
