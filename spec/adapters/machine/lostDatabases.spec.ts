@@ -34,10 +34,11 @@ describe.each([0, 20])('with a commitDelay of %d', (commitDelay) => {
     const servers = new Servers([...'abc'], directory)
     onTestFinished(() => servers.close())
     let running: readonly string[] = []
-    /** Stops all servers, deletes the databases of `lost`, and returns the servers whose next start is refused. */
+    /** Kills all servers, deletes the databases of `lost`, and returns the servers whose next start is refused. */
     async function restart(releases: Releases, lost = '') {
-      await servers.time.pass(1_000)
-      for (const id of running) await servers.stop(id)
+      await servers.time.pass(2_000)
+      // An orderly stop would hand the leadership over, and so add entries after the last one of the test.
+      for (const id of running) servers.crash(id)
       await servers.time.rest()
       for (const id of lost) rmSync(join(directory, `${id}.db`))
       running = Object.keys(releases)

@@ -64,7 +64,8 @@ it.for([...'bc'])(
   (id) => {
     const servers = new Servers(repaired, { fingerprintEntries: 4 })
     const [a, b, c] = [...'abc'].map(() => new SimulatedDatabase(true).machine())
-    const machines = { a: { ...a!, fingerprint: () => 'another' }, b: b!, c: c! }
+    // The wrong server starts last, because beside only one other it would be a true tie.
+    const machines = { b: b!, c: c!, a: { ...a!, fingerprint: () => 'another' } }
     const startAll = (wrap: (machine: typeof b & {}, of: string) => object) => {
       for (const it of 'abc') servers.stop(it)
       for (const [of, machine] of Object.entries(machines))
@@ -74,9 +75,11 @@ it.for([...'bc'])(
     for (const value of 'stuvwxyz') servers.apply(set(value), 'b')
     while (servers.status('b').appliedIndex % 4 !== 0) servers.apply(set('v'), 'b')
 
+    servers.notices.length = 0
     startAll((machine) => machine)
     servers.advance(5_000)
     expect([...'abc'].filter((it) => servers.status(it).difference)).toEqual(['a'])
+    expect(servers.notices.filter((it) => /^[bc] diverged/.test(it))).toEqual([])
   },
 )
 
