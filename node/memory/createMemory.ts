@@ -20,7 +20,7 @@ import type { MachineDriver } from '../machines/driver.ts'
 import type { Reporting } from '../notices/notices.ts'
 import { growthSince, logLimit, reserveOf, takeCensus, type Dated } from './census.ts'
 import { DataOfMachine } from './dataOfMachine.ts'
-import { fullLevel, gaugeOfProcess, processesOf, withContainer } from './gauge.ts'
+import { FULL, gaugeOfProcess, processesOf, withContainer } from './gauge.ts'
 import { MemoryWatch } from './memoryWatch.ts'
 import { reportRoom, roomOf, withNotices } from './reportMemory.ts'
 
@@ -60,8 +60,7 @@ export function createMemory(
     return catchUp === 'done' && snapshots.restoring === undefined ? appliedIndex : undefined
   }
   const { maxMemory } = data.ownLimit ?? {}
-  const limited =
-    gauge && maxMemory ? withContainer(gauge, maxMemory / fullLevel(gauge.limits.heap)) : gauge
+  const limited = gauge && maxMemory ? withContainer(gauge, maxMemory / FULL.container) : gauge
   let census: Dated | undefined
   const held = () =>
     census?.bytes === undefined

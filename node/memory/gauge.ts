@@ -31,18 +31,19 @@ export interface Gauge {
 /** What Node.js needs beside heap and buffers: stacks, threads and the allocator. */
 const NATIVE_BYTES = 48 * 2 ** 20
 
-/** V8 can end a smaller heap from 80 % on, even while it is idle: see docs/internals/memory.md. */
-const SMALL_HEAP = 96 * 2 ** 20
+/** A share of each limit. */
+export type Level = Readonly<Record<keyof Sizes, number>>
 
-/** The shares of its limits from which a server warns, and is full. */
-export const highLevel = (heap: number): number => (heap < SMALL_HEAP ? 0.65 : 0.7)
-export const fullLevel = (heap: number): number => (heap < SMALL_HEAP ? 0.75 : 0.9)
+/** From here on, a server warns. */
+export const HIGH: Level = { heap: 0.65, container: 0.7 }
+/** V8 can end a busy process from 80 % of its heap on, so a server is full before that: see docs/internals/memory.md. */
+export const FULL: Level = { heap: 0.75, container: 0.9 }
 
 /** In a smaller heap, the young generation takes much of what is left above 80 %, and V8 collects without a pause. */
 const ROOMY_HEAP = 1024 * 2 ** 20
 
 /** Up to this share, the readers of an old state may keep rows alive that commands have replaced. */
-export const heldLevel = (heap: number): number => (heap < ROOMY_HEAP ? highLevel(heap) : 0.8)
+export const heldLevel = (heap: number): number => (heap < ROOMY_HEAP ? HIGH.heap : 0.8)
 
 /** V8 gives up about here. */
 export const LAST = 0.97

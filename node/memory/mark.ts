@@ -18,6 +18,8 @@ export interface Mark {
   readonly isFromStart?: boolean | undefined
   /** The first of the collections in a row that have found the memory above the level. */
   readonly above?: Alive
+  /** The memory has gone on rising since `above`, and nothing shows yet whether that lasts. */
+  readonly isClimbing?: boolean
 }
 
 export const BELOW: Mark = { isPassed: false }
@@ -27,6 +29,8 @@ export const UNKNOWN: Mark = { isPassed: false, isFromStart: true }
 const PEAK_MS = 5000
 /** If the node's own data makes the memory grow by this share of the level, the mark is passed before `PEAK_MS` is up. */
 const GROWTH = 0.01
+/** The share of the level that memory of an unknown owner may add while `PEAK_MS` runs. */
+const CLIMB = 0.03
 /**
  * The memory counts as filled by the node's data if a census finds this share of it there. The share is low because a
  * census can miss half of the data, and code takes memory too.
@@ -43,5 +47,6 @@ export function markAfter(mark: Mark, alive: Alive): Mark {
   const { above = alive } = mark
   const isOwn = alive.isCritical || alive.held >= above.held + GROWTH / 4
   const hasGrown = isOwn && alive.share >= above.share + GROWTH
-  return { ...mark, isPassed: hasGrown || alive.at >= above.at + PEAK_MS, above }
+  if (hasGrown || alive.at >= above.at + PEAK_MS) return { isPassed: true }
+  return { ...mark, above, isClimbing: alive.share >= above.share + CLIMB }
 }

@@ -1,10 +1,16 @@
-import { defer, Observable, of, Subject, take } from 'rxjs'
+import { defer, filter, Observable, of, Subject, take } from 'rxjs'
 import type { Index, Millis } from '../../lib/protocol/types.ts'
 import type { MemoryUsage } from '../../lib/types/toolTypes.ts'
-import { fullLevel, highLevel, LAST, type Gauge, type Sizes, type Usage } from './gauge.ts'
+import { FULL, HIGH, LAST, type Gauge, type Level, type Sizes, type Usage } from './gauge.ts'
 import { BELOW, markAfter, MOSTLY, RELEASE, UNKNOWN } from './mark.ts'
 
-const CRITICAL = 0.94
+/** Memory that still climbs here has no time to show that it is only a peak. */
+const CRITICAL: Level = { heap: 0.94, container: 0.94 }
+
+/** Where a server is full that no refusal could help. */
+const UTMOST: Level = { heap: LAST, container: LAST }
+/** To refuse data that takes less than this share of the heap saves too little. */
+const WORTH_REFUSING = 0.07
 
 /** Bytes a millisecond: more than commands can add. */
 const MAX_GROWTH = 200_000
@@ -53,8 +59,8 @@ export class MemoryWatch {
   readonly #readings$ = new Subject<Reading>()
   readonly #collected$ = new Subject<Reading>()
   #latest: Reading
-  /** The share of the limits at which this server is full. */
-  #level: number
+  /** Where this server is full. */
+  #level = FULL
   #high = UNKNOWN
   #full = UNKNOWN
   /** The heap after the last collection, or else at the start. */
@@ -70,7 +76,6 @@ export class MemoryWatch {
     private readonly server: Watched,
   ) {
     const usage = gauge.read()
-    this.#level = fullLevel(gauge.limits.heap)
     this.#alive = this.#before = { heap: usage.heap, applied: 0 }
     this.#latest = this.#reading(usage, 0)
   }
@@ -93,14 +98,20 @@ export class MemoryWatch {
     return () => clearTimeout(timer)
   })
 
-  /** Emits at once if `bytes` more would fit beside the garbage, and otherwise after the next collection. */
+  /**
+   * Emits at once if `bytes` more would fit beside the garbage, and otherwise after the next collection. While the memory
+   * climbs beyond the limit, it waits until the server is full or the peak is over, because commands may be the cause.
+   */
   measure(bytes: number): Observable<Reading> {
     return defer(() => {
       const reading = this.#look()
       const applied = this.server.applied()
       if (reading.room >= bytes || applied === undefined) return of(reading)
       if (now() >= this.#due.eager) this.#collect('eager', applied)
-      return this.#collected$.pipe(take(1))
+      return this.#collected$.pipe(
+        filter(() => this.#full.isClimbing !== true),
+        take(1),
+      )
     })
   }
 
@@ -119,15 +130,15 @@ export class MemoryWatch {
     const isApplying = applied !== this.#alive.applied
     if (isApplying) this.#chooseLevel({ ...usage, heap: usage.heap + usage.young })
     // Young objects can be new data. Where none can be refused, they are no reason for a collection.
-    const young = isApplying && this.#level < LAST ? usage.young : 0
-    const share = this.#shareOf({ ...usage, heap: usage.heap + young })
+    const young = isApplying && this.#level === FULL ? usage.young : 0
+    const sizes = { ...usage, heap: usage.heap + young }
+    const [ofHigh, ofFull] = [this.#shareOf(HIGH, sizes), this.#shareOf(this.#level, sizes)]
     // What is alive is no more than this, so a low figure needs no collection.
-    const high = highLevel(this.gauge.limits.heap)
-    if (share < high * RELEASE) this.#high = BELOW
-    if (share < this.#level * RELEASE) this.#full = BELOW
-    const isOver = share >= this.#level || this.#full.isPassed
+    if (ofHigh < RELEASE) this.#high = BELOW
+    if (ofFull < RELEASE) this.#full = BELOW
+    const isOver = ofFull >= 1 || this.#full.isPassed
     const isWanted = isOver || this.#collected$.observed
-    const when = isWanted ? 'eager' : share >= high || this.#high.isPassed ? 'lazy' : undefined
+    const when = isWanted ? 'eager' : ofHigh >= 1 || this.#high.isPassed ? 'lazy' : undefined
     if (when !== undefined && now() >= this.#due[when]) this.#collect(when, applied)
     return this.#emit(usage, isOver ? this.#latest.applied : applied, young)
   }
@@ -150,17 +161,16 @@ export class MemoryWatch {
     if (applied > this.#alive.applied) this.#before = this.#alive
     this.#perEntry = this.#addedPerEntry(usage, applied)
     this.#alive = { heap: usage.heap, applied }
-    const share = this.#shareOf(usage)
     this.#chooseLevel(usage)
-    const { size } = this.#reading(usage, applied)
+    const { size, kind } = this.#reading(usage, applied)
     const held = (this.server.held() ?? 0) / size
-    const alive = (level: number) => ({
-      share: share / level,
-      held: held / level,
-      isCritical: share >= CRITICAL,
+    const alive = (level: Level) => ({
+      share: this.#shareOf(level, usage),
+      held: held / level[kind],
+      isCritical: this.#shareOf(CRITICAL, usage) >= 1,
       at: now(),
     })
-    this.#high = markAfter(this.#high, alive(highLevel(this.gauge.limits.heap)))
+    this.#high = markAfter(this.#high, alive(HIGH))
     this.#full = markAfter(this.#full, alive(this.#level))
   }
 
@@ -172,10 +182,8 @@ export class MemoryWatch {
 
   /** A refusal that cannot help would only end a program that can run. */
   #chooseLevel(sizes: Sizes): void {
-    const { heap } = this.gauge.limits
-    if (this.#full.isPassed || this.#shareOf(sizes) < highLevel(heap)) return
-    const level = fullLevel(heap)
-    this.#level = this.server.canRefuse((LAST - level) * heap) ? level : LAST
+    if (this.#full.isPassed || this.#shareOf(HIGH, sizes) < 1) return
+    this.#level = this.server.canRefuse(WORTH_REFUSING * this.gauge.limits.heap) ? FULL : UTMOST
   }
 
   /** V8 ends a process that spends most of its time on collections. */
@@ -184,12 +192,13 @@ export class MemoryWatch {
     return this.#full.isPassed ? Math.max(1000, 4 * took) : Math.max(100, 3 * took)
   }
 
-  #shareOf(sizes: Sizes): number {
-    return Math.max(this.#shareIn('heap', sizes), this.#shareIn('container', sizes))
+  /** From 1 on, the heap or the container is above the level. */
+  #shareOf(level: Level, sizes: Sizes): number {
+    return Math.max(this.#shareIn('heap', level, sizes), this.#shareIn('container', level, sizes))
   }
 
-  #shareIn(of: keyof Sizes, sizes: Sizes): number {
-    return (sizes[of] + this.server.reserve(of)) / this.gauge.limits[of]
+  #shareIn(of: keyof Sizes, level: Level, sizes: Sizes): number {
+    return (sizes[of] + this.server.reserve(of)) / (level[of] * this.gauge.limits[of])
   }
 
   #emit(sizes: Usage, applied: Index, young = 0): Reading {
@@ -200,10 +209,12 @@ export class MemoryWatch {
 
   #reading(sizes: Usage, applied: Index, young = 0): Reading {
     const { limits } = this.gauge
-    const kind = this.#shareIn('heap', sizes) >= this.#shareOf(sizes) ? 'heap' : 'container'
+    const level = this.#level
+    const kind =
+      this.#shareIn('heap', level, sizes) >= this.#shareOf(level, sizes) ? 'heap' : 'container'
     const reserve = this.server.reserve(kind)
     const limitOf = (of: keyof Sizes): number =>
-      Math.max(0, Math.round(this.#level * limits[of] - this.server.reserve(of)))
+      Math.max(0, Math.round(level[of] * limits[of] - this.server.reserve(of)))
     const roomIn = (of: keyof Sizes): number => Math.floor(limitOf(of) - sizes[of])
     const uncounted = Math.round(reserve * this.server.growth(sizes.heap))
     const isHigh = this.#high.isPassed || this.#full.isPassed

@@ -1,5 +1,5 @@
 import type { Spare } from '../../../lib/codec/longPieces.ts'
-import { fullLevel, gaugeOfProcess } from '../../memory/gauge.ts'
+import { FULL, gaugeOfProcess } from '../../memory/gauge.ts'
 
 /** What a snapshot, a restore and a replay know of their memory, in bytes. Each figure includes garbage. */
 export interface HeapUse {
@@ -28,10 +28,9 @@ export function heapUseOfProcess(processes?: () => number): HeapUse | undefined 
     containerShare: (more) => (gauge.read().container + more) / gauge.limits.container,
     spare() {
       const [{ heap, container }, { limits }] = [gauge.read(), gauge]
-      const level = fullLevel(limits.heap)
       return {
-        heap: level * limits.heap - heap,
-        container: level * limits.container - container,
+        heap: FULL.heap * limits.heap - heap,
+        container: FULL.container * limits.container - container,
         heapLimit: limits.heap,
       }
     },

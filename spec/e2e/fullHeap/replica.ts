@@ -147,7 +147,7 @@ const inQueue = (add: Data['add']): Data => ({
     ),
 })
 
-/** Four steps under way then take 2 % of the heap. A small heap has only 5 % between full and V8's end of it. */
+/** Four steps under way then take 2 % of the heap, which has only 5 % between full and V8's end of it. */
 const LONG_TEXT = node.tools.memory()!.size > 2 ** 27 ? 30_000 : 7500
 
 /** The first tenth of each step is far longer than the rest, except in the steps that `isLight` names. */

@@ -68,15 +68,32 @@ it.each<[string, (second: number) => Moment, 'calm' | 'high' | 'full']>([
     'calm',
   ],
   ['a restore', () => ({ alive: 95, applied: undefined }), 'calm'],
-  ['a steady 89 %', (s) => ({ alive: 89, garbage: 8, applied: busy(s) }), 'high'],
-  ['a steady 91 %', () => ({ alive: 91 }), 'full'],
-  ['buffers that fill the container', () => ({ alive: 20, buffers: 900 }), 'full'],
+  ['64 % of its heap', () => ({ alive: 64 }), 'calm'],
+  ['66 % of its heap', () => ({ alive: 66 }), 'high'],
+  ['74 % of its heap', (s) => ({ alive: 74, garbage: 8, applied: busy(s) }), 'high'],
+  ['76 % of its heap', () => ({ alive: 76 }), 'full'],
+  ['69 % of its container', () => ({ alive: 20, buffers: 670 }), 'calm'],
+  ['71 % of its container', () => ({ alive: 20, buffers: 690 }), 'high'],
+  ['89 % of its container', () => ({ alive: 20, buffers: 870 }), 'high'],
+  ['91 % of its container', () => ({ alive: 20, buffers: 890 }), 'full'],
 ])('a server with %s is at worst as expected', async (_, at, worst) => {
   const { readings, pass } = watching(at)
   await pass(20)
   const has = (flag: 'isHigh' | 'isFull') => readings.some((it) => it[flag])
   expect(has('isFull') ? 'full' : has('isHigh') ? 'high' : 'calm').toBe(worst)
 })
+
+it.each([
+  [70, 730, 'heap', 75],
+  [70, 780, 'container', 900],
+])(
+  'with a heap of %i MiB and %i of buffers, the %s is nearer to being full',
+  async (alive, buffers, kind, limit) => {
+    const { watch, pass } = watching(() => ({ alive, buffers }))
+    await pass(1)
+    expect(watch.latest).toMatchObject({ kind, limit: limit * MIB })
+  },
+)
 
 it('a server with room asks for no collection, and looks once a second', async () => {
   const { collections, readings, pass } = watching((s) => ({ alive: 1, applied: busy(s) }))
@@ -86,21 +103,21 @@ it('a server with room asks for no collection, and looks once a second', async (
 })
 
 it('a state that commands fill is high and then full, without a wait for a peak to pass', async () => {
-  const { readings, pass } = watching((s) => ({ alive: 60 + 5 * s, held: 5 * s, applied: busy(s) }))
+  const { readings, pass } = watching((s) => ({ alive: 50 + 5 * s, held: 5 * s, applied: busy(s) }))
   await pass(8)
   expect(readings.find((it) => it.isHigh)).toMatchObject({ isFull: false, kind: 'heap' })
-  expect(readings.find((it) => it.isFull)!.used / MIB).toBeLessThan(93)
+  expect(readings.find((it) => it.isFull)!.used / MIB).toBeLessThan(78)
 })
 
 it('a server that starts with a full state is full at once', async () => {
-  const { watch, pass } = watching(() => ({ alive: 91, held: 50 }))
+  const { watch, pass } = watching(() => ({ alive: 76, held: 50 }))
   await pass(0.1)
   expect(watch.latest.isFull).toBe(true)
 })
 
 it('a full server has room within two seconds of a delete, but not at the limit itself', async () => {
-  const alive = (s: number) => (s < 10 ? 91 : s < 20 ? 89 : 80)
-  const { readings, pass } = watching((s) => ({ alive: alive(s), garbage: 92 - alive(s) }))
+  const alive = (s: number) => (s < 10 ? 76 : s < 20 ? 74 : 65)
+  const { readings, pass } = watching((s) => ({ alive: alive(s), garbage: 77 - alive(s) }))
   await pass(30)
   expect(Math.floor(readings.findLast((it) => it.isFull)!.second / 2)).toBe(10)
 })
@@ -124,23 +141,41 @@ it.each<[string, Partial<Moment>, boolean]>([
 it('young objects take room once entries are applied', async () => {
   const { watch, pass } = watching((s) => ({ alive: 40, young: 16, applied: s < 1 ? 0 : 5000 }))
   await pass(0.9)
-  expect(watch.latest.room).toBe(50 * MIB)
+  expect(watch.latest.room).toBe(35 * MIB)
   await pass(1)
-  expect(watch.latest.room).toBe(34 * MIB)
+  expect(watch.latest.room).toBe(19 * MIB)
 })
 
 it('a measurement waits for a collection only if the garbage is in the way', async () => {
   const { watch, pass } = watching(() => ({ alive: 40, garbage: 20 }))
   const rooms: number[] = []
-  for (const wanted of [10, 40])
+  for (const wanted of [10, 25])
     watch.measure(wanted * MIB).subscribe(({ room }) => rooms.push(room / MIB))
-  expect(rooms).toEqual([30])
+  expect(rooms).toEqual([15])
   await pass(1)
-  expect(rooms).toEqual([30, 50])
+  expect(rooms).toEqual([15, 35])
 })
 
+it.each<[string, (second: number) => number, number, boolean]>([
+  ['stays level', () => 85, 2, false],
+  ['climbs, and falls after 3 s', (s) => (s < 3 ? 76 + 4 * s : 40), 3, false],
+  ['climbs, and stays', (s) => 76 + 4 * Math.min(s, 2), 5, true],
+])(
+  'a measurement above the limit waits only for memory that climbs: it %s',
+  async (_, alive, second, isFull) => {
+    const { watch, pass, readings } = watching((s) => ({ alive: alive(s), applied: busy(s) }))
+    await pass(2)
+    const answers: unknown[] = []
+    watch
+      .measure(MIB)
+      .subscribe((it) => answers.push([Math.floor(readings.at(-1)!.second), it.isFull]))
+    await pass(5)
+    expect(answers).toEqual([[second, isFull]])
+  },
+)
+
 it('measurements without a pause leave the program most of its time', async () => {
-  const { watch, pass, collections } = watching(() => ({ alive: 89 }))
+  const { watch, pass, collections } = watching(() => ({ alive: 74 }))
   const asking = watch
     .measure(5 * MIB)
     .pipe(repeat())
@@ -152,15 +187,15 @@ it('measurements without a pause leave the program most of its time', async () =
 })
 
 it('the room for a snapshot lowers the limit, and does not count as used', async () => {
-  const { watch, pass } = watching(() => ({ alive: 60, reserve: 35, held: 50 }))
+  const { watch, pass } = watching(() => ({ alive: 45, reserve: 35, held: 50 }))
   await pass(1)
-  expect(watch.latest).toMatchObject({ used: 60 * MIB, limit: 55 * MIB, isFull: true })
+  expect(watch.latest).toMatchObject({ used: 45 * MIB, limit: 40 * MIB, isFull: true })
 })
 
 it('objects that may have come since the count lower the room, and make no server full', async () => {
-  const { watch, pass } = watching(() => ({ alive: 60, reserve: 20, growth: 1, held: 50 }))
+  const { watch, pass } = watching(() => ({ alive: 45, reserve: 20, growth: 1, held: 50 }))
   await pass(20)
-  expect(watch.latest).toMatchObject({ limit: 70 * MIB, room: -10 * MIB, isFull: false })
+  expect(watch.latest).toMatchObject({ limit: 55 * MIB, room: -10 * MIB, isFull: false })
 })
 
 it.each<[string, Moment, boolean]>([
@@ -185,7 +220,7 @@ it('a peak that has passed adds nothing to the cost of an entry', async () => {
   await pass(29)
   expect(watch.latest.perEntry).toBe(75 * MIB)
   await pass(3)
-  expect(watch.latest).toMatchObject({ perEntry: 0, isHigh: false, room: 85 * MIB })
+  expect(watch.latest).toMatchObject({ perEntry: 0, isHigh: false, room: 70 * MIB })
 })
 
 it('a watch leaves no timer behind', async () => {

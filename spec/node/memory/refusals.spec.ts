@@ -154,7 +154,7 @@ it('the servers of `sameHost` share their container', async () => {
 
 describe('a server whose heap fills', () => {
   /** Each applied `put` takes `each` MiB. */
-  async function server(each = 0) {
+  async function server(each = 0, more: { proposeTimeout?: number } = {}) {
     const heap = { own: 30, puts: 0 }
     pretendHeap(() => heap.own + each * heap.puts)
     const machine = combine({ counter, ...coordination }, { main: 'counter' })
@@ -165,6 +165,7 @@ describe('a server whose heap fills', () => {
       electionTimeout: [10, 20],
       log: false,
       storage: memory(),
+      ...more,
     })
     node.select((state) => state.counter!).subscribe((count) => (heap.puts = count))
     const running = node.connect()
@@ -172,7 +173,7 @@ describe('a server whose heap fills', () => {
     await node.ready()
     const fill = () =>
       eventually(async () => {
-        heap.own = Math.max(90, heap.own + 1)
+        heap.own = Math.max(75, heap.own + 1)
         await node.apply({ type: 'remove', forTheLog: 'x'.repeat(500_000) } as { type: 'remove' })
         return node.tools.memory()!.isFull
       })
@@ -231,28 +232,29 @@ describe('a server whose heap fills', () => {
   it('lets no burst into the log that its heap could not apply, and keeps the order', async () => {
     const { node, heap } = await server(0.02)
     const put = { type: 'put', text: 'x'.repeat(10_000) } as const
-    heap.own = 70
-    await eventually(() => node.tools.memory()!.used > 60 * 2 ** 20)
+    heap.own = 55
+    await eventually(() => node.tools.memory()!.used > 45 * 2 ** 20)
     const results = await Promise.allSettled(Array.from({ length: 2000 }, () => node.apply(put)))
     const applied = results.flatMap((it) => (it.status === 'fulfilled' ? [it.value] : []))
     expect(applied).toEqual(applied.map((_, i) => i + 1))
-    expect(70 + 0.02 * applied.length).toBeGreaterThan(90)
-    expect(70 + 0.02 * applied.length).toBeLessThan(94)
+    expect(55 + 0.02 * applied.length).toBeGreaterThan(75)
+    expect(55 + 0.02 * applied.length).toBeLessThan(79)
     expect(results.at(-1)).toMatchObject({ reason: refusalOf('a') })
   })
 
   it('lets no burst of small commands into the log whose handlers make much data', async () => {
-    const { node, heap } = await server(0.5)
+    // No count of the state finds this data, so the commands wait until it cannot be a peak.
+    const { node, heap } = await server(0.5, { proposeTimeout: 60_000 })
     const puts = Array.from({ length: 1000 }, () => node.apply({ type: 'put' }))
     expect((await Promise.allSettled(puts)).at(-1)).toMatchObject({ reason: refusalOf('a') })
-    expect(heap.own + 0.5 * heap.puts).toBeLessThan(96)
+    expect(heap.own + 0.5 * heap.puts).toBeLessThan(80)
   })
 
   it('refuses one command that would not fit, while smaller ones pass', async () => {
     const { node, heap } = await server()
-    heap.own = 89.5
-    await eventually(() => node.tools.memory()!.used > 80 * 2 ** 20)
-    const large = { type: 'put', rows: Array.from({ length: 200_000 }, () => ({})) } as const
+    heap.own = 74.5
+    await eventually(() => node.tools.memory()!.used > 65 * 2 ** 20)
+    const large = { type: 'put', rows: Array.from({ length: 600_000 }, () => ({})) } as const
     await expect(node.apply(large)).rejects.toThrow(/no room in its heap for a command/)
     expect(await node.apply({ type: 'put' })).toBe(1)
   })

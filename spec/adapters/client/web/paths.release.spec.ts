@@ -12,10 +12,15 @@ interface Fault {
   readonly strike?: (site: RealSite, home: ServerState) => Promise<unknown>
   readonly speed?: LinkSpeed
   readonly needsNginx?: boolean
+  readonly kills?: boolean
 }
 
 const FAULTS: Record<string, Fault> = {
-  'a killed leader': { home: 'leader', strike: (site, home) => site.end(home, 'SIGKILL') },
+  'a killed leader': {
+    home: 'leader',
+    strike: (site, home) => site.end(home, 'SIGKILL'),
+    kills: true,
+  },
   'a cut-off follower': { home: 'follower', strike: (site, home) => site.cutOff(home) },
   'a cut-off leader': { home: 'leader', strike: (site, home) => site.cutOff(home) },
   'a rolling deploy': {
@@ -48,7 +53,9 @@ describe.runIf(process.platform === 'linux')(
           const site = await RealSite.open(path, test)
           const home = await site.find(fault.home)
           await site.publish(home, fault.speed)
-          const traffic = new Traffic(site.client, undefined, test.onTestFinished)
+          // As in docs/guide/clients.md: Node.js never closes a connection that it was handing to a killed worker.
+          const options = fault.kills && path.isPortShared ? { connectTimeout: 4000 } : {}
+          const traffic = new Traffic(() => site.client(options), undefined, test.onTestFinished)
           await eventually(() => traffic.isReady, 'the lock and the live query')
           await traffic.round()
           expect(home.connections).toBeGreaterThan(0)

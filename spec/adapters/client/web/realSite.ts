@@ -101,12 +101,13 @@ export class RealSite {
     if (speed) this.#ports = await Promise.all(this.#ports.map((port) => this.#link(port, speed)))
   }
 
-  readonly client = () => {
+  readonly client = (options: { connectTimeout?: number } = {}) => {
     const hasTls = this.path.nginx?.tls !== undefined
     const servers = this.#ports.map((port) => `${hasTls ? 'wss' : 'ws'}://${local(port)}/clients`)
     const client = connect({
       servers,
       cluster: 'shop',
+      ...options,
       ...(hasTls && { WebSocket: TrustingSocket }),
     })
     this.test.onTestFinished(() => client.close())

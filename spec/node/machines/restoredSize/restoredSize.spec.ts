@@ -58,7 +58,7 @@ describe('a restored state needs at most 1.25 times the running memory', () => {
 /** What a process without a state needs. */
 const IDLE_MB = 20
 
-/** V8 can end so tight a heap for its garbage alone, so a server refuses sooner: `fullHeap.spec.ts` restarts it there. */
+/** V8 can end so tight a heap for its garbage alone, so a server refuses sooner: `spec/e2e/fullHeap` restarts it there. */
 const ONLY_LIVE_DATA = ['--no-detect-ineffective-gcs-near-heap-limit', '--no-incremental-marking']
 
 it.for(['wide rows in a table', 'nested rows in an array', 'jobs of addAll', 'schedules'])(

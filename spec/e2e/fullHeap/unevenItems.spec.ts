@@ -1,0 +1,3 @@
+import { itSurvivesBeingFull, UNEVEN } from './survival.ts'
+
+for (const kind of UNEVEN) itSurvivesBeingFull({ heap: 256 }, kind)
