@@ -12,12 +12,12 @@ async function run(flags: readonly string[], kind: Kind, ...args: string[]): Pro
   return child.stdout
 }
 
-// The least rows are nine tenths of what release 0.8 accepts.
+// The least rows are about nine tenths of what fits into three quarters of the heap.
 it.for<[Kind, number, number]>([
-  ['one field', 128, 700_000],
-  ['three fields', 128, 420_000],
-  ['a short text', 128, 320_000],
-  ['three fields', 512, 1_800_000],
+  ['one field', 128, 580_000],
+  ['three fields', 128, 350_000],
+  ['a short text', 128, 265_000],
+  ['three fields', 512, 1_500_000],
 ])(
   'an import of rows with %s into a heap of %i MiB is refused, and its snapshot fits',
   { timeout: 300_000 },
