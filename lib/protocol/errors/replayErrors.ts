@@ -51,7 +51,7 @@ const REASONS = {
   ],
   database: [
     'old commands have had other effects',
-    'Start the earlier code again. If that stops too, move the database away, so that the server builds a new one',
+    'Start the earlier code again. If that stops too, move the database away, so that the server builds a new one. If no code builds the same data, put a database back, or restore a backup',
   ],
   command: ['the log has it, and this code lacks it', 'Put its handler back'],
   pieces: ['they need `restore`, which this code lacks', 'Put `snapshot` and `restore` back'],

@@ -52,6 +52,14 @@ const PEER_WAIT: Millis = 500
 /** A voter with less room than this may be collecting its garbage, and could not take several credits more. */
 const NEARLY_FULL = { bytes: 16 * LEAST_CREDIT, wait: 5000 }
 
+/** What a handler may make of any command, whatever earlier commands have cost. */
+const HANDLER_BYTES = 2 ** 20
+const LEAST_WINDOW = 4
+
+/** How many commands with `grows` may pass before this server looks at its memory again. */
+const windowOf = ({ limit, used }: Reading): number =>
+  Math.max(LEAST_WINDOW, (SHARE_OF_ROOM * (limit - used)) / HANDLER_BYTES)
+
 const creditOf = (room: number): number => Math.max(LEAST_CREDIT, SHARE_OF_ROOM * room)
 
 /**
@@ -62,6 +70,8 @@ export class SpaceCheck {
   /** What has passed since all voters were measured. */
   #charged = 0
   #isMeasured = false
+  /** The commands with `grows` that have passed since this server was measured. */
+  #unseen = 0
   readonly #declared = new LearnedCost()
 
   constructor(private readonly context: SpaceContext) {}
@@ -94,9 +104,14 @@ export class SpaceCheck {
     const cost = Math.max(bytes, learned, own.perEntry)
     if (!this.#isMeasured && this.#charged + cost > creditOf(room))
       return this.#unlessStopped(this.#measure(isSpared ? undefined : watch, bytes))
+    if (declared > 0 && !isSpared && this.#unseen >= windowOf(watch.latest))
+      return this.#unlessStopped(this.#settled().pipe(concatMap(() => this.#look(watch, bytes))))
     this.#isMeasured = false
     this.#charged += cost
-    if (declared > 0) this.#declared.count()
+    if (declared > 0) {
+      this.#declared.count()
+      this.#unseen++
+    }
     return undefined
   }
 
@@ -134,7 +149,7 @@ export class SpaceCheck {
   #measure(watch: Watch | undefined, bytes: number): Observable<unknown> {
     return this.#settled().pipe(
       concatMap(() => this.#peersMeasured()),
-      concatMap(() => watch?.measure(bytes).pipe(map((it) => this.#heed(it, bytes))) ?? of(0)),
+      concatMap(() => (watch ? this.#look(watch, bytes) : of(0))),
       map(() => {
         this.#charged = 0
         this.#isMeasured = true
@@ -142,8 +157,13 @@ export class SpaceCheck {
     )
   }
 
+  #look(watch: Watch, bytes: number): Observable<unknown> {
+    return watch.measure(bytes).pipe(map((it) => this.#heed(it, bytes)))
+  }
+
   #heed(reading: Reading, bytes: number): void {
     const { used, reserve, size, kind } = reading
+    this.#unseen = 0
     this.#declared.learn(reading)
     if (bytes > LEAST_CREDIT && used + reserve + bytes > LAST * size)
       throw this.#refusal(this.context.dispatcher.state.config.id, kind, bytes)

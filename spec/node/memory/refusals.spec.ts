@@ -250,6 +250,19 @@ describe('a server whose heap fills', () => {
     expect(heap.own + 0.5 * heap.puts).toBeLessThan(80)
   })
 
+  it.each([
+    ['one at a time', 1],
+    ['all at once', 300],
+  ])('lets no burst of costly commands in after cheap ones that came %s', async (_, callers) => {
+    const { node, heap } = await server(0, { proposeTimeout: 60_000 })
+    const puts = (length: number) =>
+      Promise.allSettled(Array.from({ length }, () => node.apply({ type: 'put' })))
+    for (let done = 0; done < 300; done += callers) await puts(callers)
+    node.select((state) => state.counter!).subscribe((count) => (heap.own = 30 + count - 300))
+    expect((await puts(200)).at(-1)).toMatchObject({ reason: refusalOf('a') })
+    expect(heap.own).toBeLessThan(85)
+  })
+
   it('refuses one command that would not fit, while smaller ones pass', async () => {
     const { node, heap } = await server()
     heap.own = 74.5
