@@ -24,6 +24,11 @@ export class DataOfMachine {
     return this.#declares
   }
 
+  /** A database keeps its rows on disk. */
+  get isInHeap(): boolean {
+    return this.driver.reducer !== undefined
+  }
+
   /** About the memory that a command with `grows` adds, and 0 for any other. */
   declaredBy(command: unknown): number {
     if (!this.declares || findRule(this.#rules!, command)?.grows !== true) return 0

@@ -88,7 +88,7 @@ export class MemoryWatch {
   readonly reading$ = new Observable<Reading>((subscriber) => {
     let timer: NodeJS.Timeout
     const look = (): void => {
-      const { room, isFull } = this.#look()
+      const { room, isFull } = this.look()
       if (subscriber.closed) return
       timer = setTimeout(look, isFull ? 200 : Math.min(1000, Math.max(20, room / MAX_GROWTH)))
       timer.unref?.()
@@ -104,7 +104,7 @@ export class MemoryWatch {
    */
   measure(bytes: number): Observable<Reading> {
     return defer(() => {
-      const reading = this.#look()
+      const reading = this.look()
       const applied = this.server.applied()
       if (reading.room >= bytes || applied === undefined) return of(reading)
       if (now() >= this.#due.eager) this.#collect('eager', applied)
@@ -122,7 +122,8 @@ export class MemoryWatch {
     return { ...reading, isOwn: mayBe && (server.held() ?? Infinity) < MOSTLY * reading.ofProgram }
   }
 
-  #look(): Reading {
+  /** Measures at once, with the garbage. */
+  look(): Reading {
     const usage = this.gauge.read()
     const applied = this.server.applied()
     if (applied === undefined) return this.#emit(usage, this.#latest.applied)

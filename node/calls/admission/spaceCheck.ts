@@ -19,6 +19,7 @@ import { roomsOfVoters } from '../../../lib/protocol/additions/health/room.ts'
 import { isVoter, type State } from '../../../lib/protocol/state.ts'
 import type { Millis, Room } from '../../../lib/protocol/types.ts'
 import { isStateless } from '../../../lib/protocol/additions/cluster/witnesses.ts'
+import { CommandWindow } from '../../memory/commandWindow.ts'
 import type { DataOfMachine } from '../../memory/dataOfMachine.ts'
 import { LearnedCost } from '../../memory/learnedCost.ts'
 import { LAST } from '../../memory/gauge.ts'
@@ -36,12 +37,15 @@ export interface SpaceContext {
   }
   readonly settings: { readonly scheduler: SchedulerLike; readonly refuseWhenFull?: boolean }
   readonly memory: {
-    readonly data: Pick<DataOfMachine, 'declares' | 'declaredBy' | 'addedBy' | 'ownLimit'>
+    readonly data: Pick<
+      DataOfMachine,
+      'declares' | 'isInHeap' | 'declaredBy' | 'addedBy' | 'ownLimit'
+    >
     readonly watch: Watch | undefined
   }
 }
 
-type Watch = Pick<MemoryWatch, 'latest' | 'measure'>
+type Watch = Pick<MemoryWatch, 'latest' | 'look' | 'measure'>
 
 /** All servers admit commands at once, and a command may add more than its estimate. */
 const SHARE_OF_ROOM = 1 / 4
@@ -51,14 +55,6 @@ const LEAST_CREDIT = 256 * 1024
 const PEER_WAIT: Millis = 500
 /** A voter with less room than this may be collecting its garbage, and could not take several credits more. */
 const NEARLY_FULL = { bytes: 16 * LEAST_CREDIT, wait: 5000 }
-
-/** What a handler may make of any command, whatever earlier commands have cost. */
-const HANDLER_BYTES = 2 ** 20
-const LEAST_WINDOW = 4
-
-/** How many commands with `grows` may pass before this server looks at its memory again. */
-const windowOf = ({ limit, used }: Reading): number =>
-  Math.max(LEAST_WINDOW, (SHARE_OF_ROOM * (limit - used)) / HANDLER_BYTES)
 
 const creditOf = (room: number): number => Math.max(LEAST_CREDIT, SHARE_OF_ROOM * room)
 
@@ -70,9 +66,8 @@ export class SpaceCheck {
   /** What has passed since all voters were measured. */
   #charged = 0
   #isMeasured = false
-  /** The commands with `grows` that have passed since this server was measured. */
-  #unseen = 0
   readonly #declared = new LearnedCost()
+  readonly #window = new CommandWindow()
 
   constructor(private readonly context: SpaceContext) {}
 
@@ -99,19 +94,20 @@ export class SpaceCheck {
     const own = isSpared
       ? { room: Math.max(TIGHT_BYTES, watch.latest.room), perEntry: 0 }
       : watch.latest
-    const room = rooms.reduce((least, it) => Math.min(least, it.free), own.room)
+    const ofVoters = rooms.reduce((least, it) => Math.min(least, it.free), Infinity)
+    const room = Math.min(ofVoters, own.room)
     const learned = declared > 0 && !isSpared ? this.#declared.each(own, creditOf(room)) : 0
     const cost = Math.max(bytes, learned, own.perEntry)
     if (!this.#isMeasured && this.#charged + cost > creditOf(room))
       return this.#unlessStopped(this.#measure(isSpared ? undefined : watch, bytes))
-    if (declared > 0 && !isSpared && this.#unseen >= windowOf(watch.latest))
-      return this.#unlessStopped(this.#settled().pipe(concatMap(() => this.#look(watch, bytes))))
+    if (declared > 0 && data.isInHeap && !isSpared) {
+      if (this.#window.isUsedUp(watch.latest, ofVoters))
+        return this.#unlessStopped(this.#chargeWindow(watch))
+      this.#window.count()
+    }
     this.#isMeasured = false
     this.#charged += cost
-    if (declared > 0) {
-      this.#declared.count()
-      this.#unseen++
-    }
+    if (declared > 0) this.#declared.count()
     return undefined
   }
 
@@ -149,7 +145,7 @@ export class SpaceCheck {
   #measure(watch: Watch | undefined, bytes: number): Observable<unknown> {
     return this.#settled().pipe(
       concatMap(() => this.#peersMeasured()),
-      concatMap(() => (watch ? this.#look(watch, bytes) : of(0))),
+      concatMap(() => watch?.measure(bytes).pipe(map((it) => this.#heed(it, bytes))) ?? of(0)),
       map(() => {
         this.#charged = 0
         this.#isMeasured = true
@@ -157,14 +153,14 @@ export class SpaceCheck {
     )
   }
 
-  #look(watch: Watch, bytes: number): Observable<unknown> {
-    return watch.measure(bytes).pipe(map((it) => this.#heed(it, bytes)))
+  #chargeWindow(watch: Watch): Observable<unknown> {
+    return this.#settled().pipe(map(() => (this.#charged += this.#window.renew(watch.look()))))
   }
 
   #heed(reading: Reading, bytes: number): void {
     const { used, reserve, size, kind } = reading
-    this.#unseen = 0
     this.#declared.learn(reading)
+    this.#window.renew(reading)
     if (bytes > LEAST_CREDIT && used + reserve + bytes > LAST * size)
       throw this.#refusal(this.context.dispatcher.state.config.id, kind, bytes)
   }

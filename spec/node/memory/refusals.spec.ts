@@ -1,4 +1,5 @@
 // @module-tag long
+import vm from 'node:vm'
 import { BehaviorSubject, filter, firstValueFrom, lastValueFrom, of, take } from 'rxjs'
 import { combine, defineMachine, defineUpgrade, NoSpace, raft } from 'rxraft'
 import type { RaftNode, Status } from 'rxraft'
@@ -261,6 +262,15 @@ describe('a server whose heap fills', () => {
     node.select((state) => state.counter!).subscribe((count) => (heap.own = 30 + count - 300))
     expect((await puts(200)).at(-1)).toMatchObject({ reason: refusalOf('a') })
     expect(heap.own).toBeLessThan(85)
+  })
+
+  it('lets cheap commands share a collection of garbage just below the limit', async () => {
+    const { node, heap } = await server(0, { proposeTimeout: 60_000 })
+    heap.own = 74.9995
+    await eventually(() => node.tools.memory()!.used > 65 * 2 ** 20)
+    await Promise.all(Array.from({ length: 200 }, () => node.apply({ type: 'put' })))
+    const kinds = vi.mocked(vm.measureMemory).mock.calls.map(([it]) => it?.execution)
+    expect(kinds.filter((it) => it === 'eager').length).toBeLessThan(5)
   })
 
   it('refuses one command that would not fit, while smaller ones pass', async () => {
