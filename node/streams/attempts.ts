@@ -131,11 +131,15 @@ export class AttemptLog {
     yield proposeMark(this.source, mark).pipe(catchError(() => EMPTY))
   }
 
-  /** This server leads no more. Once its handler has ended or had its time, it tells the next leader that it lives. */
+  /** The work has ended. If this server leads no more, it tells the next leader that it lives, once its handler has ended or had its time. */
   close(): void {
     const { inHand, source } = this
     source.attemptQueue.delete(this.name)
     if (this.#last === 0) return
+    const { role, term } = source.dispatcher.state
+    // The consumer may work again in this term, and a mark on its way would hide a death there.
+    if (role.type === 'leader' && term === this.#term && !source.handlers.isStopping)
+      return this.#stopTask?.unsubscribe()
     const late$ = timer(PROOF_MS, source.settings.scheduler)
     const handled$ = isPromise(inHand) ? from(inHand).pipe(catchError(() => EMPTY)) : EMPTY
     concat(handled$.pipe(ignoreElements(), takeUntil(late$)), this.#reporting$)

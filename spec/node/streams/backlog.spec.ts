@@ -226,6 +226,24 @@ describe('a commit that ends the process pauses its consumer after five deaths a
       expectPause(room, 100)
     })
 
+  it.each([0, 5, 10, 15, 20].flatMap((before) => [5, 15, 25].map((gap) => [before, gap])))(
+    'if its subscription ends %i ms after a watched attempt, and begins again %i ms later',
+    (before, gap) => {
+      const room = new Mailroom()
+      room.write(1)
+      room.crash()
+      room.crash()
+      Object.assign(room, { poison: 2, receiver: 'up' })
+      while (room.sent.size === 0) room.pass(1)
+      room.pass(before)
+      room.write(1, 5)
+      room.unsubscribe()
+      room.pass(gap)
+      room.subscribe()
+      expectPause(room, 2)
+    },
+  )
+
   it('if each death takes all servers with it', () => {
     const room = new Mailroom()
     const { servers } = room

@@ -107,11 +107,11 @@ export class Mailroom {
     return NEVER
   }
 
-  write(count: number): void {
+  write(count: number, ms = 100): void {
     const { node } = this
     for (let i = 0; i < count; i++)
       node.submit(append(String(++this.#written)), { applied: noop, failed: noop })
-    this.pass(100)
+    this.pass(ms)
   }
 
   /** Lets the receiver take all mails at once, and returns the round trips from now on. */
