@@ -29,5 +29,13 @@ export class DatabaseDamaged extends StorageError {
   override readonly code = 'database-damaged'
 }
 
+/** The check before a query has failed. The query's caller gets this error, so it needs a code. */
+export const checkingError = (path: string, cause: unknown): RaftError =>
+  isRaftError(cause)
+    ? cause
+    : new StorageError(`the system refused to read ${path}: ${messageOf(cause)}. Check the disk`, {
+        cause,
+      })
+
 export const messageOf = (error: unknown): string =>
   isInstance(error, Error) ? error.message : String(error)

@@ -20,7 +20,7 @@ import { Checkpointer } from './checkpointer.ts'
 import { checkUntouched, compareWithClose, recordClose } from './closeRecord.ts'
 import { completeRestore, snapshotOf } from './copies.ts'
 import type { Connection, Driver } from '../drivers.ts'
-import { messageOf } from '../errors.ts'
+import { checkingError, messageOf } from '../errors.ts'
 import { isCorruption } from '../faults.ts'
 import { findingOn } from './integrity.ts'
 import { Guard } from '../statements/guard.ts'
@@ -171,8 +171,15 @@ export class DatabaseFile<C, R> {
 
   /** Throws if the files are damaged. Returns a promise if they have to be read to know that. */
   guard(): Promise<void> | undefined {
+    const fail = (cause: unknown): never => {
+      throw checkingError(this.path, cause)
+    }
     this.writer.checkSoleWriter()
-    return this.pages.guard(this.writer.isInTransaction)
+    try {
+      return this.pages.guard(this.writer.isInTransaction)?.catch(fail)
+    } catch (cause) {
+      return fail(cause)
+    }
   }
 
   async #checkCopy(frames: Frames): Promise<void> {
