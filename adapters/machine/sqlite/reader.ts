@@ -52,7 +52,7 @@ function readerOn(connection: Connection) {
 
 /** Each thread that imports a machine has its own, and cannot tell whether another thread has opened that file. */
 const NOT_OPEN =
-  'the database is not open in this thread: connect its node first. With startThread, send a query with node.read(), or call machine.read in the module of exposeReplica'
+  'the database is not open in this thread: connect its node first, or start it again if it has stopped. With startThread, send a query with node.read(), or call machine.read in the module of exposeReplica'
 
 /** Adds `read`, with a connection in this thread that is closed whenever the machine exchanges its file. */
 export function withReader<C, R, Q, A>(machine: Located<C, R, Q, A>): SqliteMachine<C, R, Q, A> {

@@ -141,22 +141,25 @@ describe.each(drivers)('the files of %s', (driver) => {
     expect(sqlite(path, { apply() {} }).build).toContain(driver)
   })
 
-  it('are set aside after a command has met a damaged page', async () => {
-    const source = await withRow()
-    const [{ rootpage }] = (await source.select(
-      "select rootpage from sqlite_schema where name = 't'",
-    )) as [{ rootpage: number }]
-    await source.machine.close()
-    const path = temporaryPath()
-    const bytes = readFileSync(source.path).fill(7, (rootpage - 1) * 4096, rootpage * 4096)
-    writeFileSync(path, bytes)
-    const { machine, transact } = await opened(driver, path)
-    await expect(transact('delete from t')).rejects.toThrow(DatabaseDamaged)
-    await machine.close()
-    await expect(machine.open()).rejects.toThrow(DatabaseDamaged)
-    expect(readFileSync(await machine.discard!()).equals(bytes)).toBe(true)
-    expect(await machine.open()).toEqual([])
-  })
+  it.each(['transact', 'select'] as const)(
+    'are set aside after `%s` has met a damaged page',
+    async (call) => {
+      const source = await withRow()
+      const [{ rootpage }] = (await source.select(
+        "select rootpage from sqlite_schema where name = 't'",
+      )) as [{ rootpage: number }]
+      await source.machine.close()
+      const path = temporaryPath()
+      const bytes = readFileSync(source.path).fill(7, (rootpage - 1) * 4096, rootpage * 4096)
+      writeFileSync(path, bytes)
+      const { machine, [call]: run } = await opened(driver, path)
+      await expect(run('select v from t')).rejects.toThrow(DatabaseDamaged)
+      await machine.close()
+      await expect(machine.open()).rejects.toThrow(DatabaseDamaged)
+      expect(readFileSync(await machine.discard!()).equals(bytes)).toBe(true)
+      expect(await machine.open()).toEqual([])
+    },
+  )
 
   it("are refused if they have lost the node's last row, and so its position", async () => {
     const source = await withRow()

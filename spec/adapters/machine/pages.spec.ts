@@ -8,6 +8,7 @@ import {
   readFileSync,
   rmSync,
   statSync,
+  truncateSync,
   utimesSync,
 } from 'node:fs'
 import { dirname } from 'node:path'
@@ -29,6 +30,13 @@ function flip(path: string, place: string | number): void {
     const bytes = fs.readFileSync(path), at = typeof place === 'string' ? bytes.lastIndexOf(place) : place
     fs.writeSync(fs.openSync(path, 'r+'), Buffer.of(bytes[at] ^ 1), 0, 1, at)`
   execFileSync(process.execPath, ['-e', program, JSON.stringify([path, place])], { env: {} })
+}
+
+function descriptorsOf(path: string) {
+  const open = (ending: string) => openSync(path + ending, 'r+')
+  const fds = { main: open(''), wal: open('-wal'), shm: open('-shm'), sums: open('-sums') }
+  onTestFinished(() => Object.values(fds).forEach((fd) => closeSync(fd)))
+  return fds
 }
 
 describe.each(drivers)('the pages of %s', (driver) => {
@@ -122,19 +130,79 @@ describe.each(drivers)('the pages of %s', (driver) => {
 
   it('the calls find a bit that has flipped without a trace in the times of the file', async () => {
     const path = crashed((await running()).path)
-    const [main, wal, shm, sums] = ['', '-wal', '-shm', '-sums'].map((ending) =>
-      openSync(path + ending, 'r+'),
-    )
-    onTestFinished(() => [main!, wal!, shm!, sums!].forEach((fd) => closeSync(fd)))
     const found = await readPages(path)
     flip(path, OLD)
-    const pages = new Pages(path, { main: main!, wal: wal!, shm: shm!, sums: sums! }, found)
+    const pages = new Pages(path, descriptorsOf(path), found)
     await eventually(() => {
       try {
         expect(pages.guard(false)).toBeUndefined()
       } catch {
         return pages.damage !== undefined
       }
+    })
+  })
+
+  it.each([
+    ['a WAL', false],
+    ['no WAL', true],
+  ])('a query finds that the main file was cut, beside %s', async (_, isRestarted) => {
+    const { machine, path, select } = await running()
+    if (isRestarted) await Promise.resolve(machine.close()).then(() => machine.open())
+    truncateSync(path, 4096)
+    await expect(select('select 1')).rejects.toThrow(`${path} is damaged`)
+  })
+
+  describe('no write hides a flipped bit', () => {
+    it.each([
+      ['writes its page anew', 'update t set id = 7 where id = 1', OLD],
+      ['cuts its page off', 'delete from t where id = 2', 'the end'],
+    ])('from a commit that %s', async (_, sql, place) => {
+      const { machine, path, transact } = await running()
+      await transact(insert(`'${'-'.repeat(9e6)}the end'`))
+      await machine.close()
+      await machine.open()
+      // Like a disk that rots, this passes the check before the command.
+      const command = (db: { exec(sql: string): void }) => (flip(path, place), db.exec(sql))
+      await expect(transact(command)).rejects.toThrow(/its page \d+ has changed/)
+      await machine.close()
+      await expect(machine.open()).rejects.toThrow(DatabaseDamaged)
+    })
+
+    /** Flips a bit at one moment of a checkpoint. */
+    async function afterCheckpoint(moment: 'before' | 'during' | 'after', value: string) {
+      const path = crashed((await running()).path)
+      const found = await readPages(path)
+      const connection = loadDriver(driver).connect(path)
+      connection.exec('select 1 from t')
+      const pages = new Pages(path, descriptorsOf(path), found)
+      onTestFinished(() => connection.close())
+      await pages.begin()
+      const reach = (it: typeof moment) => it === moment && flip(path, value)
+      await pages.during(async () => {
+        reach('before')
+        const [, log, checkpointed] = await pages.copying(async () => {
+          const [row] = connection.prepare('pragma wal_checkpoint(passive)').rows([])
+          reach('during')
+          return row!
+        })
+        reach('after')
+        await pages.check({ log: Number(log), checkpointed: Number(checkpointed) })
+      })
+      return pages
+    }
+
+    it.each([
+      ['before', OLD],
+      ['after', OLD],
+      ['after', NEW],
+    ] as const)('%s the copying of a checkpoint from the next call: %s', async (moment, value) => {
+      const pages = await afterCheckpoint(moment, value)
+      await expect(pages.guard(false)).rejects.toThrow(DatabaseDamaged)
+    })
+
+    it.each([OLD, NEW])('during that copying from the next round: %s', async (value) => {
+      const pages = await afterCheckpoint('during', value)
+      expect(await pages.findDamage()).toMatch(/its page \d has changed/)
     })
   })
 

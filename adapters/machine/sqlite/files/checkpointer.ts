@@ -21,6 +21,8 @@ type Mode = 'passive' | 'truncate'
 
 /** Looks at the pages that a checkpoint has copied, while the WAL still has them. */
 interface CopyCheck {
+  /** Runs each statement that writes to the main file. */
+  copying?(copy: () => Promise<Frames>): Promise<Frames>
   check(frames: Frames): Promise<void>
 }
 
@@ -69,8 +71,9 @@ export class Checkpointer {
   }
 
   async #checkpoint(mode: Mode): Promise<Frames> {
-    const checkpoint = async (how: Mode) =>
+    const copy = async (how: Mode) =>
       (await this.#call('all', `pragma wal_checkpoint(${how})`))[0] as unknown as Frames
+    const checkpoint = (how: Mode) => this.copyCheck?.copying?.(() => copy(how)) ?? copy(how)
     if (this.copyCheck === undefined) return checkpoint(mode)
     // While a reader is open, no writer starts the WAL anew.
     await this.#call('read')

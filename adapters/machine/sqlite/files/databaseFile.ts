@@ -20,14 +20,14 @@ import { Checkpointer } from './checkpointer.ts'
 import { checkUntouched, compareWithClose, recordClose } from './closeRecord.ts'
 import { completeRestore, snapshotOf } from './copies.ts'
 import type { Connection, Driver } from '../drivers.ts'
-import { checkingError, messageOf } from '../errors.ts'
+import { checkingError, messageOf, type DatabaseDamaged } from '../errors.ts'
 import { isCorruption } from '../faults.ts'
 import { findingOn } from './integrity.ts'
 import { Guard } from '../statements/guard.ts'
 import { hashDatabase } from '../hashes/hash.ts'
 import { judgePages, readPages } from '../pages/firstRead.ts'
 import { Pages, type Descriptors } from '../pages/pages.ts'
-import { checkNoDamage, dropSumsIfDamaged, recordDamage, sumsFileOf } from './localFiles.ts'
+import { checkNoDamage, dropSumsIfDamaged, sumsFileOf } from './localFiles.ts'
 import { OpenFiles } from './openFiles.ts'
 import { checkNeedsNoClock } from '../statements/parse.ts'
 import { Proofreader } from '../libsql/proofreader.ts'
@@ -147,6 +147,7 @@ export class DatabaseFile<C, R> {
     )
     if (driver.needsProofreading) this.#proofreader = new Proofreader(path, fds.main, fds.wal)
     const checkpointer = new Checkpointer(driver, path, waits, {
+      copying: (copy) => pages.copying(copy),
       check: (frames) => this.#checkCopy(frames),
     })
     this.#checkpointer = checkpointer
@@ -172,10 +173,10 @@ export class DatabaseFile<C, R> {
   /** Throws if the files are damaged. Returns a promise if they have to be read to know that. */
   guard(): Promise<void> | undefined {
     const fail = (cause: unknown): never => {
-      throw checkingError(this.path, cause)
+      throw checkingError(this.path, this.#damageBehind(cause) ?? cause)
     }
-    this.writer.checkSoleWriter()
     try {
+      this.writer.checkSoleWriter()
       return this.pages.guard(this.writer.isInTransaction)?.catch(fail)
     } catch (cause) {
       return fail(cause)
@@ -210,14 +211,14 @@ export class DatabaseFile<C, R> {
       if (this.#reader.corruption !== undefined) throw this.#reader.corruption
       return work(this.writer)
     } catch (error) {
-      throw this.#explain(error)
+      throw this.#damageBehind(error) ?? error
     }
   }
 
   /** An error of corruption can also come from a command, on all servers. They must not all discard their files. */
-  #explain(error: unknown): unknown {
-    if (!isCorruption(error) || this.#isSound()) return error
-    return recordDamage(this.path, messageOf(error))
+  #damageBehind(error: unknown): DatabaseDamaged | undefined {
+    if (!isCorruption(error) || this.#isSound()) return undefined
+    return this.pages.condemn(messageOf(error))
   }
 
   #isSound(): boolean {
@@ -266,7 +267,12 @@ export class DatabaseFile<C, R> {
   read<T>(use: (db: ReadonlyDatabase, guard: Guard) => T): T | Promise<T> {
     const checking = this.guard()
     if (checking !== undefined) return checking.then(() => this.read(use))
-    return this.#reader.lend(use, this.#reader, undefined)
+    try {
+      return this.#reader.lend(use, this.#reader, undefined)
+    } catch (error) {
+      const { corruption } = this.#reader
+      throw (corruption && this.#damageBehind(corruption)) ?? error
+    }
   }
 
   hash(): Promise<number> {

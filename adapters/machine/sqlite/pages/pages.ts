@@ -5,6 +5,7 @@ import type { DatabaseDamaged } from '../errors.ts'
 import { recordDamage } from '../files/localFiles.ts'
 import type { Frames } from '../files/walFile.ts'
 import { changedFrame, changedPage, FRAMES_PER_TURN, type FirstRead } from './firstRead.ts'
+import { ReplacedPages } from './replacedPages.ts'
 import { sumOfPage, UNKNOWN, type StoredSums, type WalMark } from './storedSums.ts'
 import { committedIn, WalFrames, type Committed } from './walFrames.ts'
 
@@ -29,18 +30,24 @@ type Round = Generator<void, string | undefined>
  *
  * Only a checkpoint writes to the main file. The sums of its pages are on disk before SQLite can start the WAL anew, so
  * after a crash each page has its sum, or a frame in the WAL.
+ *
+ * No write hides damage: a page is compared before the WAL replaces it, and its new sum comes from the WAL.
  */
 export class Pages {
   damage: DatabaseDamaged | undefined
   readonly #sums: StoredSums
   readonly #pageBytes: number
   readonly #buffer = Buffer.alloc(BYTES_PER_READ)
-  #wal: Committed = { salt: 0n, frames: 0 }
+  readonly #page: Buffer
+  #wal: Pick<Committed, 'salt' | 'frames'> = { salt: 0n, frames: 0 }
+  #replaced: ReplacedPages
   /** The frames of that WAL whose pages have their sums. */
   #copied = 0
   #isMarked = false
   #isClosed = false
   #isInCheckpoint = false
+  /** Whether a checkpoint of this server explains a new time of the main file. */
+  #isOwnWrite = false
   /** When the files last changed, as far as this server's own writes explain it. */
   #changedAt: { main: number; wal: number }
   #checking: Promise<void> | undefined
@@ -55,12 +62,14 @@ export class Pages {
   ) {
     this.#sums = sums
     this.#pageBytes = pageBytes
+    this.#page = Buffer.alloc(pageBytes)
+    this.#replaced = new ReplacedPages(sums.length)
     this.#changedAt = { main: changedAt(fds.main), wal: changedAt(fds.wal) }
   }
 
   /** Saves the sums of the start. SQLite writes the first page itself when it gives a file its WAL. */
   async begin(): Promise<void> {
-    await this.#sumUp([0])
+    await this.#sumUp(new Map([[0, UNKNOWN]]))
     this.#follow(this.#sums.mark)
   }
 
@@ -69,20 +78,31 @@ export class Pages {
     return this.#sums.digest()
   }
 
-  /** Call it after a commit, and after cutting the WAL. */
+  /** Call it after a commit, and after cutting the WAL. Throws if the commit has replaced a damaged page. */
   afterWrite(): void {
     this.#follow()
+    if (this.damage !== undefined) throw this.damage
     this.#changedAt.wal = changedAt(this.fds.wal)
   }
 
-  /** Runs a checkpoint, which must call `check`. Nothing is compared meanwhile. */
+  /** Runs a checkpoint, which must call `copying` and `check`. Nothing is compared meanwhile. */
   async during<T>(checkpoint: () => Promise<T>): Promise<T> {
     this.#isInCheckpoint = true
     try {
       return await checkpoint()
     } finally {
       this.#isInCheckpoint = false
-      this.#changedAt.main = changedAt(this.fds.main)
+    }
+  }
+
+  /** Runs the one statement that writes to the main file. Another program's write before or after it stays visible. */
+  async copying<T>(copy: () => Promise<T>): Promise<T> {
+    const isOwn = (this.#isOwnWrite = changedAt(this.fds.main) === this.#changedAt.main)
+    try {
+      return await copy()
+    } finally {
+      this.#isOwnWrite = false
+      if (isOwn) this.#changedAt.main = changedAt(this.fds.main)
     }
   }
 
@@ -93,11 +113,13 @@ export class Pages {
     this.#follow()
     const { salt, frames } = this.#wal
     const last = wal.salt === salt ? Math.min(checkpointed, frames) : 0
-    const pages = new Set<number>()
+    const pages = new Map<number, number>()
     for (let at = this.#copied; at < last && this.#wal.salt === salt; at++) {
       const { page, check } = wal.read(at)
-      if (check === 'wrong' && this.#isCommitted(wal, at)) throw this.#condemn(changedFrame(at))
-      pages.add(page)
+      if (check === 'wrong' && this.#isCommitted(wal, at)) throw this.condemn(changedFrame(at))
+      // SQLite may not have copied a page that a later frame replaces.
+      const isCopied = check !== 'wrong' && this.#replaced.lastFrameOf(page) === at
+      pages.set(page, isCopied ? sumOfPage(wal.bytes) : UNKNOWN)
       if (at % FRAMES_PER_TURN === FRAMES_PER_TURN - 1) await setImmediate()
     }
     await this.#sumUp(pages)
@@ -107,33 +129,59 @@ export class Pages {
     this.#follow()
   }
 
-  /** Takes the sums of these pages, and of all that have none. */
-  async #sumUp(pages: Iterable<number>): Promise<void> {
-    const [sums, bytes] = [this.#sums, this.#buffer.subarray(0, this.#pageBytes)]
-    const count = Math.floor(sizeOf(this.fds.main) / bytes.length)
+  /** Saves the sums of these pages, and of all new ones. It reads a page whose sum is unknown. */
+  async #sumUp(pages: Map<number, number>): Promise<void> {
+    const sums = this.#sums
+    const count = Math.floor(sizeOf(this.fds.main) / this.#pageBytes)
     sums.cutTo(count)
-    const wanted = new Set(pages)
     // A file can grow by pages that no frame has, such as free ones.
-    for (let page = sums.length; page < count; page++) wanted.add(page)
-    let reads = 0
-    for (const page of wanted) {
-      if (page >= 0 && page < count && fillFrom(this.fds.main, bytes, page * bytes.length))
-        sums.set(page, sumOfPage(bytes))
-      if (++reads % FRAMES_PER_TURN === 0) await setImmediate()
+    for (let page = sums.length; page < count; page++)
+      if (!pages.has(page)) pages.set(page, UNKNOWN)
+    let turns = 0
+    for (const [page, sum] of pages) {
+      if (page >= 0 && page < count) sums.set(page, sum === UNKNOWN ? this.#readSum(page) : sum)
+      if (++turns % FRAMES_PER_TURN === 0) await setImmediate()
     }
     await sums.save(this.fds.sums)
   }
 
-  /** Notices a new WAL, and marks the sums as belonging to it. */
+  #readSum(page: number): number {
+    const isThere = fillFrom(this.fds.main, this.#page, page * this.#pageBytes)
+    return isThere ? sumOfPage(this.#page) : UNKNOWN
+  }
+
+  /** A checkpoint of another program may have copied a page that waits in the WAL, or cut it off. */
+  #hasChanged(page: number): boolean {
+    const isWaiting = this.#replaced.lastFrameOf(page) >= this.#copied
+    const sum = page < 0 || isWaiting ? UNKNOWN : this.#sums.get(page)
+    return sum !== UNKNOWN && this.#readSum(page) !== sum
+  }
+
+  /** A command may have read a page that it replaces, and written its damage back as sound data. */
+  #compareReplaced({ salt, frames }: Pick<Committed, 'salt' | 'frames'>): void {
+    const wal = new WalFrames(this.fds.wal, this.#pageBytes)
+    for (let at = this.#wal.frames; at < frames; at++) {
+      for (const page of this.#replaced.add(at, wal.readHeader(at))) {
+        if (!this.#hasChanged(page)) continue
+        const now = committedIn(this.fds.shm)
+        if (now?.salt === salt && now.attempted <= at) this.condemn(changedPage(page))
+      }
+    }
+  }
+
+  /** Notices new frames and a new WAL, and marks the sums as belonging to it. */
   #follow(stored?: WalMark): void {
     const now = committedIn(this.fds.shm) ?? this.#wal
     if (now.salt !== this.#wal.salt) {
       // Another program's checkpoint has copied frames that are gone. The next one here sums up all pages anew.
       if (this.#copied < this.#wal.frames) this.#sums.cutTo(0)
+      this.#wal = { salt: now.salt, frames: 0 }
+      this.#replaced = new ReplacedPages(this.#sums.length)
       this.#copied = 0
       // The mark of the last run still says how much of this WAL the main file has.
       this.#isMarked = stored?.salt === now.salt
     }
+    if (now.frames > this.#wal.frames) this.#compareReplaced(now)
     this.#wal = now
     if (this.#isMarked || !this.#sums.isSaved || now.frames === 0) return
     try {
@@ -155,17 +203,22 @@ export class Pages {
    */
   guard(isInTransaction: boolean): Promise<void> | undefined {
     if (this.damage !== undefined) throw this.damage
-    if (this.#checking !== undefined || this.#isInCheckpoint) return this.#checking
+    if (this.#checking !== undefined || this.#isOwnWrite) return this.#checking
     const before = this.#changedAt
     const main = changedAt(this.fds.main)
-    // An open transaction writes to the WAL when its cache is full.
-    const wal = isInTransaction ? before.wal : changedAt(this.fds.wal)
+    // An open transaction writes to the WAL when its cache is full, and a checkpoint can cut it.
+    const wal = isInTransaction || this.#isInCheckpoint ? before.wal : changedAt(this.fds.wal)
     if (main === before.main && wal === before.wal) return void this.#walk()
     this.#changedAt = { main, wal }
     this.#checking = this.#finish(main === before.main ? this.#frames() : this.#round())
+      .catch((error: unknown) => {
+        // The next call has to compare them.
+        this.#changedAt = before
+        throw error
+      })
       .finally(() => (this.#checking = undefined))
       .then((damage) => {
-        if (damage !== undefined) throw this.#condemn(damage)
+        if (damage !== undefined) throw this.condemn(damage)
         if (this.#isClosed) throw new StorageError(`${this.path} is not open`)
       })
     return this.#checking
@@ -174,7 +227,7 @@ export class Pages {
   /** Compares all pages, and resolves with the damage. */
   async findDamage(): Promise<string | undefined> {
     const damage = await this.#finish(this.#round())
-    if (damage !== undefined) this.#condemn(damage)
+    if (damage !== undefined) this.condemn(damage)
     return damage
   }
 
@@ -197,39 +250,29 @@ export class Pages {
   /** A disk that rots leaves the time of a file as it is. So the calls take turns at reading it, and an idle server reads nothing. */
   #walk(): void {
     const begun = performance.now()
-    if (begun < this.#patrolAt) return
+    if (begun < this.#patrolAt || this.#isInCheckpoint) return
     let step: ReturnType<Round['next']>
     do step = (this.#patrol ??= this.#round()).next()
     while (step.done !== true && performance.now() - begun < SLICE_MS)
     this.#patrolAt = begun + (performance.now() - begun) / PATROL_SHARE
     if (step.done !== true) return
     this.#patrol = undefined
-    if (step.value !== undefined) throw this.#condemn(step.value)
+    if (step.value !== undefined) throw this.condemn(step.value)
   }
 
   *#round(): Round {
     const [sums, size] = [this.#sums, this.#pageBytes]
-    let waiting: { readonly wal: Committed; readonly pages: ReadonlySet<number> } | undefined
     for (let first = 0; first < sums.length; first += BYTES_PER_READ / size) {
       const bytes = this.#buffer.subarray(0, (sums.length - first) * size)
       const isRead = fillFrom(this.fds.main, bytes, first * size)
-      for (let at = 0, page = first; isRead && at < bytes.length; at += size, page++) {
-        if (sumOfPage(bytes.subarray(at, at + size)) === sums.get(page)) continue
-        // Another program's checkpoint may have copied the page.
+      for (let at = 0, page = first; at < bytes.length; at += size, page++) {
+        if (isRead && sumOfPage(bytes.subarray(at, at + size)) === sums.get(page)) continue
         this.#follow()
-        if (waiting?.wal.salt !== this.#wal.salt || waiting.wal.frames !== this.#wal.frames)
-          waiting = { wal: this.#wal, pages: this.#pagesInWal() }
-        if (sums.get(page) !== UNKNOWN && !waiting.pages.has(page)) return changedPage(page)
+        if (this.#hasChanged(page)) return changedPage(page)
       }
       yield
     }
     return yield* this.#frames()
-  }
-
-  #pagesInWal(): ReadonlySet<number> {
-    const wal = new WalFrames(this.fds.wal, this.#pageBytes)
-    const length = this.#wal.frames - this.#copied
-    return new Set(Array.from({ length }, (_, i) => wal.read(this.#copied + i).page))
   }
 
   *#frames(): Round {
@@ -243,7 +286,8 @@ export class Pages {
     return undefined
   }
 
-  #condemn(reason: string): DatabaseDamaged {
+  /** Fails all later calls. */
+  condemn(reason: string): DatabaseDamaged {
     return (this.damage ??= recordDamage(this.path, reason))
   }
 }
