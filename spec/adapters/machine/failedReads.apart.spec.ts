@@ -1,6 +1,5 @@
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
-import { DatabaseDamaged } from 'rxraft/machine/sqlite'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { systemError } from '../storage/faulty.ts'
@@ -39,14 +38,12 @@ describe.each(drivers)('a query of %s gets a StorageError, and the next one work
 })
 
 it.each(drivers)('%s repeats a comparison that the disk has failed', async (driver) => {
-  const { machine, path, transact, ids } = await opened(driver)
-  await transact(TABLE, 'insert into t values (1, zeroblob(3e7))')
-  await machine.close()
-  await machine.open()
-  // The calls that read the file in turns begin far from its end.
-  fs.writeFileSync(path, fs.readFileSync(path).fill(1, fs.statSync(path).size - 1), { flag: 'r+' })
+  const { machine, path, transact } = await opened(driver)
+  const { guard } = machine as unknown as { guard: () => Promise<void> | undefined }
+  await transact(TABLE)
   await touch(path)
   const cause = failOnce('readSync')
-  await expect(ids()).rejects.toMatchObject({ cause })
-  await expect(ids()).rejects.toThrow(DatabaseDamaged)
+  await expect(guard()).rejects.toMatchObject({ cause })
+  await expect(guard()).resolves.toBeUndefined()
+  expect(guard()).toBeUndefined()
 })
