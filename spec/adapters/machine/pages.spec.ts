@@ -180,10 +180,10 @@ describe.each(drivers)('the pages of %s', (driver) => {
       const reach = (it: typeof moment) => it === moment && flip(path, value)
       await pages.during(async () => {
         reach('before')
-        const [, log, checkpointed] = await pages.copying(async () => {
+        const [, log, checkpointed] = await pages.copying(() => {
           const [row] = connection.prepare('pragma wal_checkpoint(passive)').rows([])
           reach('during')
-          return row!
+          return Promise.resolve(row!)
         })
         reach('after')
         await pages.check({ log: Number(log), checkpointed: Number(checkpointed) })
