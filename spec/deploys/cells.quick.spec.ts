@@ -1,3 +1,4 @@
+import { readdirSync, readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { cellsMatching, labelOf, outcomeOf, SAMPLE, thinOut, WHOLE, type Cell } from './cells.ts'
 
@@ -27,4 +28,12 @@ it('a pattern selects one cell, or many', () => {
   const label = 'adds an index | table part | snapshots | new disks'
   expect(cellsMatching(label).map(labelOf)).toEqual([label])
   expect(cellsMatching('adds an index | | | lone')).toHaveLength(8)
+})
+
+it('the files of the whole sweep have each rollout once', () => {
+  const folder = new URL('rollouts/', import.meta.url)
+  const described = readdirSync(folder).map(
+    (name) => /describeRollout\('(.*)'\)/.exec(readFileSync(new URL(name, folder), 'utf8'))?.[1],
+  )
+  expect(described.toSorted()).toEqual([...new Set(WHOLE.map((it) => it.rollout))].toSorted())
 })

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { it, onTestFinished } from 'vitest'
 import { removeDirectory } from '../support/removeDirectory.ts'
-import { labelOf, outcomeOf, sqliteLast, type Cell } from './cells.ts'
+import { labelOf, outcomeOf, sqliteLast, WHOLE, type Cell } from './cells.ts'
 import { Deployment } from './deployment.ts'
 import { expectLaw } from './law.ts'
 import { longUnless } from '../support/releaseTier.ts'
@@ -27,3 +27,7 @@ export function describeCells(cells: readonly Cell[], stride = 1): void {
       expectLaw(deploymentFor(cell)),
     )
 }
+
+/** Each rollout has a file in `rollouts/`, so that the whole sweep uses all cores and can resume. */
+export const describeRollout = (rollout: Cell['rollout']): void =>
+  describeCells(WHOLE.filter((cell) => cell.rollout === rollout))

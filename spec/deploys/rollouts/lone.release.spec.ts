@@ -1,0 +1,3 @@
+import { describeRollout } from '../describeCells.ts'
+
+describeRollout('lone')
