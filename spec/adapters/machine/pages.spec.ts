@@ -13,7 +13,7 @@ import {
 } from 'node:fs'
 import { dirname } from 'node:path'
 import { DatabaseDamaged } from 'rxraft/machine/sqlite'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { loadDriver } from '../../../adapters/machine/sqlite/drivers.ts'
 import { readPages } from '../../../adapters/machine/sqlite/pages/firstRead.ts'
 import { Pages } from '../../../adapters/machine/sqlite/pages/pages.ts'
@@ -261,6 +261,30 @@ describe.each(drivers)('the pages of %s', (driver) => {
     await machine.close()
     await machine.open()
     expect(machine.openFindings?.doubt).toBeUndefined()
+  })
+
+  it("another program's checkpoint between a commit and its comparison is no damage", async () => {
+    const path = crashed((await running()).path)
+    const found = await readPages(path)
+    const connection = loadDriver(driver).connect(path)
+    connection.exec('select 1 from t')
+    const pages = new Pages(path, descriptorsOf(path), found)
+    onTestFinished(() => connection.close())
+    await pages.begin()
+    connection.exec("update t set v = 'later'")
+    checkpointOutside(path)
+    pages.afterWrite()
+    expect(await pages.findDamage()).toBeUndefined()
+  })
+
+  it("the machine's own checkpoint says that it copies, which saves a comparison of all pages", async () => {
+    const { machine } = await running()
+    const copying = vi.spyOn(Pages.prototype, 'copying')
+    onTestFinished(() => copying.mockRestore())
+    const snapshot = await machine.snapshot()
+    expect(await snapshot.check!()).toBeUndefined()
+    await snapshot.close()
+    expect(copying).toHaveResolved()
   })
 
   it('the sums follow a database that grows, rolls back and shrinks', async () => {
