@@ -11,7 +11,7 @@ import { Writer } from './writer.ts'
 export interface Spare {
   readonly heap: number
   readonly container: number
-  /** Where V8 ends the thread. */
+  /** The bytes that lasting objects can take in all. */
   readonly heapLimit: number
 }
 

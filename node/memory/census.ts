@@ -54,10 +54,10 @@ const SLICE_MS = 5
 const REST = 20
 
 /**
- * To keep shared objects shared, the encoder notes each object of a piece in 28 bytes, and a shared one in 16 more. The heap
- * needs a margin besides: many objects make collections slow, and V8 ends a process with slow ones from 80 % on.
+ * A snapshot lists each object of a piece twice. V8 frees the garbage of those lists before its heap is full, but not
+ * before the container is: see docs/internals/snapshots.md.
  */
-const OBJECT_BYTES: Sizes = { heap: 100, container: 44 }
+const OBJECT_BYTES: Sizes = { heap: 100, container: 144 }
 /** A shorter log frees too little to end the refusals. */
 const LEAST_LOG = 1 / 32
 

@@ -31,7 +31,7 @@ export function heapUseOfProcess(processes?: () => number): HeapUse | undefined 
       return {
         heap: FULL.heap * limits.heap - heap,
         container: FULL.container * limits.container - container,
-        heapLimit: limits.heap,
+        heapLimit: Math.min(limits.heap, limits.container / 2),
       }
     },
   }
