@@ -64,7 +64,7 @@ export const applications: Remedy[] = [
     },
     async follow() {
       let rows = 0
-      pretendHeap(() => 60 + rows)
+      pretendHeap(() => 30 + rows)
       const machine = defineMachine({
         initial: [] as string[],
         commands: {
