@@ -19,6 +19,9 @@ import { libraryOf, released } from '../../tools/rig/released.ts'
 import { Servers, whenReady } from './servers.ts'
 import * as today from '../../tools/rig/library.ts'
 
+/** `held` is today's release, and keeps the way back. */
+type Release = '0.9' | 'held' | 'today'
+
 /** Starts three servers of 0.9, with clients of that release and of today's. */
 async function clusterOf09() {
   const program = await released('kv/cli.ts')
@@ -34,9 +37,10 @@ async function clusterOf09() {
     onTestFinished(() => client.close())
     return coordinate(client, { timeout: 60_000, sessionTimeout: 60_000 })
   }
-  const restart = async (id: string, release: '0.9' | 'today') => {
+  const startOf = { '0.9': { program }, held: { args: ['--hold-level'] }, today: {} }
+  const restart = async (id: string, release: Release) => {
     await servers.stop(id, 'SIGTERM')
-    return servers.start(id, release === '0.9' ? { program } : {})
+    return servers.start(id, startOf[release])
   }
   return {
     servers,
@@ -76,10 +80,10 @@ it('a cluster of 0.9 upgrades under load, goes back, and keeps its old workers',
   const reports = shop.queue<string>('reports')
   await old.queue('reports').addAll(Array.from({ length: 50 }, () => ({ value: 'waited' })))
   const load = loadOn(old.queue('load'))
-  const deploy = async (ids: string, release: '0.9' | 'today') => {
+  const deploy = async (ids: string, release: Release) => {
     for (const id of ids) await whenReady(await restart(id, release)).then(() => load.goesOn())
   }
-  await deploy('abc', 'today')
+  await deploy('abc', 'held')
   await deploy('abc', '0.9')
   await deploy('ab', 'today')
 
