@@ -60,6 +60,18 @@ describe.each(drivers)('the pages of %s', (driver) => {
     return copy
   }
 
+  /** A database whose commits and checkpoints the test makes itself. */
+  async function withoutMachine() {
+    const path = crashed((await running()).path)
+    const found = await readPages(path)
+    const connection = loadDriver(driver).connect(path)
+    connection.exec('select 1 from t')
+    const pages = new Pages(path, descriptorsOf(path), found)
+    onTestFinished(() => connection.close())
+    await pages.begin()
+    return { path, connection, pages }
+  }
+
   const checkpointOutside = (path: string) => {
     const connection = loadDriver(driver).connect(path)
     connection.exec('pragma wal_checkpoint(passive)')
@@ -170,13 +182,7 @@ describe.each(drivers)('the pages of %s', (driver) => {
 
     /** Flips a bit at one moment of a checkpoint. */
     async function afterCheckpoint(moment: 'before' | 'during' | 'after', value: string) {
-      const path = crashed((await running()).path)
-      const found = await readPages(path)
-      const connection = loadDriver(driver).connect(path)
-      connection.exec('select 1 from t')
-      const pages = new Pages(path, descriptorsOf(path), found)
-      onTestFinished(() => connection.close())
-      await pages.begin()
+      const { path, connection, pages } = await withoutMachine()
       const reach = (it: typeof moment) => it === moment && flip(path, value)
       await pages.during(async () => {
         reach('before')
@@ -264,13 +270,7 @@ describe.each(drivers)('the pages of %s', (driver) => {
   })
 
   it("another program's checkpoint between a commit and its comparison is no damage", async () => {
-    const path = crashed((await running()).path)
-    const found = await readPages(path)
-    const connection = loadDriver(driver).connect(path)
-    connection.exec('select 1 from t')
-    const pages = new Pages(path, descriptorsOf(path), found)
-    onTestFinished(() => connection.close())
-    await pages.begin()
+    const { path, connection, pages } = await withoutMachine()
     connection.exec("update t set v = 'later'")
     checkpointOutside(path)
     pages.afterWrite()
