@@ -22,6 +22,9 @@ const heap = (): number => (known ??= heapBytes())
 /** The memory that decoded commands may hold together. More than that only delays the next one. */
 export const waitingMemory = (): number => Math.min(MAX_MEMORY, Math.floor(heap() / WAITING_SHARE))
 
+/** A consumer that is behind holds four groups of results: the latest, an opened parcel, its page and the next. */
+export const resultGroupMemory = (): number => waitingMemory() / 4
+
 /** The memory that a new command may take in this thread, once it is decoded. */
 export const commandMemory = (): number =>
   (largest ??= Math.max(

@@ -7,7 +7,7 @@ import { DecodedCommands } from '../machines/decodedCommands.ts'
 import { isStorable, resultAgain, UNKEPT } from '../../lib/results/kept.ts'
 import { asStored } from '../../lib/results/plain.ts'
 import { estimateSize } from '../../lib/results/size.ts'
-import { waitingMemory } from '../../lib/codec/heap.ts'
+import { resultGroupMemory } from '../../lib/codec/heap.ts'
 import { firstReadable } from '../calls/history.ts'
 import { LogContext, type BatchContext } from './contexts.ts'
 import type { Source } from './source.ts'
@@ -125,7 +125,7 @@ export function readOutbox<C>(
     bytes += batch.bytes.length
     // A page holds the decoded results of each parcel that it reads.
     if (results) resultBytes += estimateSize(waiting.results, end)
-    if (resultBytes > waitingMemory() / 2) return { commits, commands, last: end }
+    if (resultBytes > resultGroupMemory() / 2) return { commits, commands, last: end }
   }
   return { commits, commands, last }
 }

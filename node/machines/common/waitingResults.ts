@@ -1,4 +1,4 @@
-import { waitingMemory } from '../../../lib/codec/heap.ts'
+import { resultGroupMemory } from '../../../lib/codec/heap.ts'
 import { Fifo } from '../../../lib/protocol/support/fifo.ts'
 import { estimateSize, Sizer } from '../../../lib/results/size.ts'
 import type { Waiting } from './waiting.ts'
@@ -10,7 +10,7 @@ import type { Waiting } from './waiting.ts'
 export class WaitingResults {
   readonly #estimates = new Fifo<number>()
   #estimate = 0
-  #measureAt = waitingMemory()
+  #measureAt = resultGroupMemory()
 
   add({ results, index }: Waiting): void {
     const bytes = estimateSize(results, index)
@@ -37,6 +37,6 @@ export class WaitingResults {
       }
     }
     // The largest has the objects that all share, most likely with the state.
-    return sum - largest > Math.max(largest, waitingMemory() / 2)
+    return sum - largest > Math.max(largest, resultGroupMemory() / 2)
   }
 }
