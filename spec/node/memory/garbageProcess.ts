@@ -26,7 +26,13 @@ const rowOf = (id: number) => ({ id, text: Buffer.alloc(textLength, `${id}`).toS
 const rows = () => Array.from({ length: count }, (_, id) => (id < count - 1 ? rowOf(id) : lastRow))
 
 const initial: object = {}
-const node = raft({ id: 'a', machine: { initial, apply: () => [rows(), 0] }, storage: memory() })
+const node = raft({
+  id: 'a',
+  machine: { initial, apply: () => [rows(), 0] },
+  storage: memory(),
+  // By default, a command that takes a second causes a snapshot of its own.
+  snapshotEntries: 1000,
+})
 node.connect()
 await node.apply(null)
 

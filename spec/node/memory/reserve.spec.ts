@@ -36,7 +36,9 @@ it.each([
     const program = compile('spec/node/memory/garbageProcess.ts', { rxraft: 'sources' })
     // V8 need not collect while its heap has room, and knows nothing of the container's.
     const heap = ['--max-old-space-size=1024', '--initial-old-space-size=1024']
-    const flags = ['--expose-gc', '--max-semi-space-size=2', ...heap]
+    // Otherwise dead buffers still count after `gc()`.
+    const sweeping = '--no-concurrent-array-buffer-sweeping'
+    const flags = ['--expose-gc', '--max-semi-space-size=2', sweeping, ...heap]
     const child = forTest(startNode([...flags, program, String(rows), String(letters)]))
     expect(await child.exited, child.output()).toMatchObject({ code: 0 })
     const [search, encoder] = JSON.parse(child.stdout) as [number, number]

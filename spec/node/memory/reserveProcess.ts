@@ -32,6 +32,8 @@ const node = raft({
   id: 'a',
   machine: { initial, apply: () => [STATES[kind](rows()), 0] },
   storage: memory(),
+  // By default, a command that takes a second causes a snapshot of its own.
+  snapshotEntries: 1000,
 })
 node.connect()
 await node.apply(null)
