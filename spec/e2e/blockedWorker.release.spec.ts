@@ -13,10 +13,16 @@ import { takeWhile } from 'rxjs'
 import { connect } from 'rxraft/client'
 import { coordinate } from 'rxraft/coordination'
 
+// The host's clock runs slower on a busy machine, and the session's timeout follows it.
+function block(ms) {
+  const never = new Int32Array(new SharedArrayBuffer(4))
+  for (const end = performance.now() + ms; performance.now() < end; ) Atomics.wait(never, 0, 0, 10)
+}
+
 const client = connect({ cluster: 'shop', servers: [process.argv[2]] })
 coordinate(client, { sessionTimeout: 100 })
   .queue('q')
-  .work(({ attempt }) => (Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 800), attempt))
+  .work(({ attempt }) => (block(800), attempt))
   .pipe(takeWhile(({ state }) => state === 'lost'))
   .subscribe({ complete: () => client.close() })
 `
