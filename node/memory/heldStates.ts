@@ -11,11 +11,20 @@ const MARGIN = 0.05
 const ENTRY_BYTES = 2 ** 20
 /** Most readers end within this time, and need no collection of garbage. */
 const FIRST_WAIT: Millis = 50
-/** A reader outside the node, which may never end, delays commands for this long at most. */
+/** A reader outside the node, which may never end, can be ended once commands have waited for this long. */
 export const PATIENCE: Millis = 2000
 
 interface Reader {
   readonly revoke: (() => void) | undefined
+}
+
+/** A time in which the machine applies nothing, so only the end of a reader can turn rows into garbage. */
+interface Pause {
+  readonly since: Millis
+  /** Those that began before the pause and still run. Later ones keep no old rows. */
+  readonly readers: Set<Reader>
+  /** How many of them ran when the last finished collection began. It proves nothing once another has ended. */
+  collectedWith?: number
 }
 
 /** What is known from the first of the present readers on. */
@@ -25,9 +34,7 @@ interface Period {
   /** The entries that may pass before the next measurement. */
   credit: number
   hasPaused: boolean
-  pausedAt: Millis | undefined
-  /** When a collection of garbage has shown that only the end of the readers makes room. */
-  shortAt: Millis | undefined
+  pause: Pause | undefined
 }
 
 /** Counts the readers of old states, and makes the machine wait for them before their rows fill the memory. */
@@ -47,15 +54,10 @@ export class HeldStates {
   hold(revoke?: () => void): () => void {
     const reader = { revoke }
     this.#readers.add(reader)
-    this.#period ??= {
-      floor: Infinity,
-      credit: 0,
-      hasPaused: false,
-      pausedAt: undefined,
-      shortAt: undefined,
-    }
+    this.#period ??= { floor: Infinity, credit: 0, hasPaused: false, pause: undefined }
     return () => {
       this.#readers.delete(reader)
+      this.#period?.pause?.readers.delete(reader)
       if (this.#readers.size === 0) this.#period = undefined
     }
   }
@@ -85,31 +87,35 @@ export class HeldStates {
   }
 
   #creditIn(gauge: Gauge, period: Period): number {
-    const now = this.clock.now()
-    if (period.shortAt !== undefined) {
-      if (now >= period.shortAt + PATIENCE) for (const { revoke } of this.#readers) revoke?.()
-      return 0
-    }
-    const { room } = measure(gauge, period)
-    if (room > 0) {
-      period.pausedAt = undefined
+    const { room, allowed } = measure(gauge, period)
+    if (room > (period.pause === undefined ? 0 : Math.min(MARGIN, allowed / 2))) {
+      period.pause = undefined
       return Math.ceil((room * Math.min(gauge.limits.heap, gauge.limits.container)) / ENTRY_BYTES)
     }
+    const now = this.clock.now()
+    const pause = (period.pause ??= { since: now, readers: new Set(this.#readers) })
     period.hasPaused = true
-    period.pausedAt ??= now
-    if (now >= Math.max(this.#collectAt, period.pausedAt + FIRST_WAIT)) this.#collect(gauge, period)
+    if (pause.collectedWith === pause.readers.size) {
+      if (now >= pause.since + PATIENCE) this.#revokeOldest(pause)
+    } else if (now >= Math.max(this.#collectAt, pause.since + FIRST_WAIT))
+      this.#collect(gauge, pause)
     return 0
   }
 
-  #collect(gauge: Gauge, period: Period): void {
-    const start = this.clock.now()
+  /** The node's own readers end by themselves, and that may make enough room. */
+  #revokeOldest(pause: Pause): void {
+    if ([...pause.readers].some(({ revoke }) => revoke === undefined)) return
+    for (const { revoke } of this.#readers) if (revoke !== undefined) return revoke()
+  }
+
+  #collect(gauge: Gauge, pause: Pause): void {
+    const [start, readers] = [this.clock.now(), pause.readers.size]
     this.#collectAt = Infinity
     const end = (): void => {
       const now = this.clock.now()
       // V8 ends a process that spends most of its time on collections.
       this.#collectAt = now + 3 * (now - start)
-      const { room, allowed } = measure(gauge, period)
-      if (room < Math.min(MARGIN, allowed / 2)) period.shortAt = now
+      pause.collectedWith = readers
     }
     gauge.collect('eager').then(end, end)
   }

@@ -1,5 +1,5 @@
-import { Subject } from 'rxjs'
-import { expect, it, vi } from 'vitest'
+import { Subject, Subscription } from 'rxjs'
+import { describe, expect, it, vi } from 'vitest'
 import type { Gauge } from '../../../node/memory/gauge.ts'
 import { HeldStates, PATIENCE } from '../../../node/memory/heldStates.ts'
 
@@ -31,7 +31,7 @@ function server(alive: number) {
     }
     return true
   }
-  return { now, held, waitsAfter }
+  return { now, gauge, held, waitsAfter }
 }
 
 it.each([
@@ -66,18 +66,92 @@ it('garbage at the start of a reader does not raise what it may keep', async () 
   expect(await waitsAfter(1000)).toBe(true)
 })
 
-it('a reader outside the node is ended only once it has held up commands for a while', async () => {
-  const { now, held, waitsAfter } = server(50)
-  const snapshot$ = new Subject<void>()
-  snapshot$.pipe(held.during()).subscribe()
-  const revoke = vi.fn(() => release())
-  const release = held.hold(revoke)
-  held.admit(Infinity)
-  now.alive = 81
-  await waitsAfter(PATIENCE)
-  expect(revoke).not.toHaveBeenCalled()
-  expect(await waitsAfter(PATIENCE)).toBe(true)
-  expect(revoke).toHaveBeenCalledOnce()
-  snapshot$.complete()
-  expect(held.admit(1)).toBe(1)
+describe('a reader outside the node is ended only on proof that it holds up commands', () => {
+  /** A server whose readers keep so many per cent each, oldest first. */
+  function withReaders(...readers: readonly (readonly ['backup' | 'snapshot', number])[]) {
+    const host = server(40)
+    const { now, held } = host
+    const revoked: number[] = []
+    const ends = readers.map(([kind, rows], i) => {
+      const end = (): void => {
+        release()
+        now.alive -= rows
+        now.garbage += rows
+      }
+      const release = held.hold(kind === 'backup' ? () => (revoked.push(i), end()) : undefined)
+      return end
+    })
+    held.admit(Infinity)
+    for (const [, rows] of readers) now.alive += rows
+    return { ...host, revoked, ends }
+  }
+
+  /** The next collection frees nothing, and ends when the returned function is called. */
+  function slowCollection(gauge: Gauge): () => void {
+    let end: () => void
+    vi.spyOn(gauge, 'collect').mockReturnValueOnce(new Promise<void>((resolve) => (end = resolve)))
+    return () => end()
+  }
+
+  it('so not before they have waited for a while', async () => {
+    const { waitsAfter, revoked } = withReaders(['backup', 41])
+    expect([await waitsAfter(PATIENCE), revoked]).toEqual([true, []])
+    expect([await waitsAfter(100), revoked]).toEqual([false, [0]])
+  })
+
+  it.each([
+    ['a short snapshot, whose end makes room', 500, 21, []],
+    ['a long snapshot, whose end makes room', 5 * PATIENCE, 21, []],
+    ['a short snapshot, whose end makes too little', 500, 3, [0]],
+    ['a long snapshot, whose end makes too little', 5 * PATIENCE, 3, [0]],
+  ])('beside %s', async (_, time, rows, expected) => {
+    const { waitsAfter, revoked, ends } = withReaders(['backup', 41 - rows], ['snapshot', rows])
+    expect([await waitsAfter(time), revoked]).toEqual([true, []])
+    ends[1]!()
+    expect([await waitsAfter(PATIENCE), revoked]).toEqual([false, expected])
+  })
+
+  it.each([
+    ['the older one makes room', 21, [0]],
+    ['the older one makes too little', 3, [0, 1]],
+  ])('beside another, where %s', async (_, rows, expected) => {
+    const { waitsAfter, revoked } = withReaders(['backup', rows], ['backup', 41 - rows])
+    expect([await waitsAfter(PATIENCE + 100), revoked]).toEqual([false, expected])
+  })
+
+  it('so not after a collection during which a snapshot has ended', async () => {
+    const { gauge, waitsAfter, revoked, ends } = withReaders(['backup', 20], ['snapshot', 21])
+    const endCollection = slowCollection(gauge)
+    await waitsAfter(100)
+    ends[1]!()
+    endCollection()
+    expect([await waitsAfter(2 * PATIENCE), revoked]).toEqual([false, []])
+  })
+
+  it('so not after a collection during which commands have made garbage', async () => {
+    const { now, gauge, waitsAfter, revoked } = withReaders(['backup', 20])
+    const endCollection = slowCollection(gauge)
+    now.garbage = 21
+    await waitsAfter(100)
+    now.garbage = 0
+    expect(await waitsAfter(100)).toBe(false)
+    now.garbage = 21
+    endCollection()
+    await Promise.resolve()
+    expect([await waitsAfter(2 * PATIENCE), revoked]).toEqual([false, []])
+  })
+
+  it('which readers that begin meanwhile do not put off', async () => {
+    const { now, held, waitsAfter, revoked } = withReaders(['backup', 41])
+    const hash$ = new Subject<void>()
+    let hash = Subscription.EMPTY
+    while (now.time <= PATIENCE && (await waitsAfter(20))) {
+      const next = hash$.pipe(held.during()).subscribe()
+      hash.unsubscribe()
+      hash = next
+    }
+    expect(revoked).toEqual([0])
+    hash$.complete()
+    expect(held.admit(1000)).toBe(1000)
+  })
 })

@@ -60,7 +60,15 @@ describe('a server with 60 MB of rows in a heap of 128 MiB survives that they ar
   })
 })
 
-it('a backup keeps its state for a slow reader while the heap has room', LONG, async () => {
-  const a = (await servers('table', true))('a', 256)
-  expect(await a('write', 'backup', 'write', 'write', 'write', 'outcome')).toBe('whole')
+describe('a backup keeps its state for a slow reader while the heap has room', () => {
+  it('for its rows', LONG, async () => {
+    const a = (await servers('table', true))('a', 256)
+    expect(await a('write', 'backup', 'write', 'write', 'write', 'outcome')).toBe('whole')
+  })
+
+  it('after the end of a snapshot', LONG, async () => {
+    const a = (await servers('table', true))('a', 256)
+    const orders = ['write', 'backup', 'write', 'snapshot', 'write', 'write', 'outcome']
+    expect(await a(...orders)).toBe('whole')
+  })
 })
