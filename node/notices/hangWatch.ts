@@ -28,7 +28,7 @@ const WAITS: readonly Wait[] = [
   },
   {
     code: 'machine-stalled',
-    what: 'the state machine applies no committed entry: check its database',
+    what: 'the state machine applies no committed entry: check its database, or whether it waits for a snapshot because the memory is short',
     progress: ({ commitIndex, appliedIndex, snapshots, comparison }) =>
       commitIndex > appliedIndex && !snapshots.restoring && !comparison.repair?.loss
         ? appliedIndex
