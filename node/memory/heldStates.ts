@@ -1,7 +1,7 @@
 // A snapshot, a backup or a hash reads the state of an earlier entry, and so keeps alive each row that later commands replace.
 import { Observable, type MonoTypeOperatorFunction, type SchedulerLike } from 'rxjs'
 import type { Millis } from '../../lib/protocol/types.ts'
-import { heldLevel, LAST, type Gauge } from './gauge.ts'
+import { heldLevel, LAST, type Gauge, type Sizes } from './gauge.ts'
 
 /** A server above `heldLevel` lets old rows take this share of the memory that it has left. */
 const SHARE_OF_ROOM = 1 / 3
@@ -9,6 +9,8 @@ const SHARE_OF_ROOM = 1 / 3
 const MARGIN = 0.05
 /** The memory is measured again before entries of this size could fill it. */
 const ENTRY_BYTES = 2 ** 20
+/** A measurement holds for this long, in which commands can take little memory. */
+const FRESH: Millis = 1
 /** Most readers end within this time, and need no collection of garbage. */
 const FIRST_WAIT: Millis = 50
 /** A reader outside the node, which may never end, can be ended once commands have waited for this long. */
@@ -27,12 +29,20 @@ interface Pause {
   collectedWith?: number
 }
 
+/** The entries from one measurement to the next. */
+interface Run {
+  readonly at: Millis
+  /** The share of the memory at its start. */
+  readonly share: number
+  readonly limit: number
+  admitted: number
+}
+
 /** What is known from the first of the present readers on. */
 interface Period {
   /** The lowest share of the memory, which is at least what the server needs without old rows. */
   floor: number
-  /** The entries that may pass before the next measurement. */
-  credit: number
+  run: Run | undefined
   hasPaused: boolean
   pause: Pause | undefined
 }
@@ -54,7 +64,7 @@ export class HeldStates {
   hold(revoke?: () => void): () => void {
     const reader = { revoke }
     this.#readers.add(reader)
-    this.#period ??= { floor: Infinity, credit: 0, hasPaused: false, pause: undefined }
+    this.#period ??= { floor: Infinity, run: undefined, hasPaused: false, pause: undefined }
     return () => {
       this.#readers.delete(reader)
       this.#period?.pause?.readers.delete(reader)
@@ -80,26 +90,31 @@ export class HeldStates {
   readonly admit = (count: number): number => {
     const period = this.#period
     if (period === undefined || this.gauge === undefined) return count
-    if (period.credit === 0) period.credit = this.#creditIn(this.gauge, period)
-    const admitted = Math.min(count, period.credit)
-    period.credit -= admitted
+    const now = this.clock.now()
+    let { run } = period
+    if (run === undefined || run.admitted === run.limit || now >= run.at + FRESH)
+      run = period.run = this.#nextRun(this.gauge, period, now)
+    const admitted = Math.min(count, run.limit - run.admitted)
+    run.admitted += admitted
     return admitted
   }
 
-  #creditIn(gauge: Gauge, period: Period): number {
-    const { room, allowed } = measure(gauge, period)
-    if (room > (period.pause === undefined ? 0 : Math.min(MARGIN, allowed / 2))) {
-      period.pause = undefined
-      return Math.ceil((room * Math.min(gauge.limits.heap, gauge.limits.container)) / ENTRY_BYTES)
-    }
-    const now = this.clock.now()
+  #nextRun(gauge: Gauge, period: Period, now: Millis): Run {
+    const { share, room, allowed } = measure(gauge, period)
+    const isFree = room > (period.pause === undefined ? 0 : Math.min(MARGIN, allowed / 2))
+    if (isFree) period.pause = undefined
+    else this.#wait(gauge, period, now)
+    const limit = isFree ? entriesFor(room, share, gauge.limits, period.run) : 0
+    return { at: now, share, limit, admitted: 0 }
+  }
+
+  #wait(gauge: Gauge, period: Period, now: Millis): void {
     const pause = (period.pause ??= { since: now, readers: new Set(this.#readers) })
     period.hasPaused = true
     if (pause.collectedWith === pause.readers.size) {
       if (now >= pause.since + PATIENCE) this.#revokeOldest(pause)
     } else if (now >= Math.max(this.#collectAt, pause.since + FIRST_WAIT))
       this.#collect(gauge, pause)
-    return 0
   }
 
   /** The node's own readers end by themselves, and that may make enough room. */
@@ -121,11 +136,19 @@ export class HeldStates {
   }
 }
 
-/** The shares of the limit that old rows may take: in all, and still. Garbage counts as used. */
-function measure(gauge: Gauge, period: Period): { allowed: number; room: number } {
+/** A small command can replace many rows, so runs begin with one entry and at most double, at the cost that the last has shown. */
+function entriesFor(room: number, share: number, limits: Sizes, last: Run | undefined): number {
+  if (last === undefined || last.admitted === 0) return 1
+  const least = ENTRY_BYTES / Math.min(limits.heap, limits.container)
+  const perEntry = Math.max(least, (share - last.share) / last.admitted)
+  return Math.max(1, Math.min(2 * last.admitted, Math.floor(room / perEntry)))
+}
+
+/** Shares of the limit: the used one, and what old rows may take in all, and still. Garbage counts as used. */
+function measure(gauge: Gauge, period: Period): Record<'share' | 'allowed' | 'room', number> {
   const [{ heap, young, container }, { limits }] = [gauge.read(), gauge]
   const share = Math.max((heap + young) / limits.heap, container / limits.container)
   const floor = (period.floor = Math.min(period.floor, share))
   const ceiling = Math.max(heldLevel(limits.heap), floor + SHARE_OF_ROOM * (LAST - floor))
-  return { allowed: ceiling - floor, room: ceiling - share }
+  return { share, allowed: ceiling - floor, room: ceiling - share }
 }

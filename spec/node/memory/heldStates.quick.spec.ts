@@ -55,6 +55,31 @@ it.each([
   expect([held.admit(1000), held.isUrgent]).toEqual([1000, false])
 })
 
+describe('the machine waits before costly commands take more than one of them beyond the ceiling', () => {
+  it.each([
+    ['one after another', 0, 1, 4],
+    ['in one batch', 0, 1000, 4],
+    ['in batches of four', 0, 4, 7],
+    ['that each take little', 0, 1000, 0.1],
+    ['one after another, after many cheap ones', 5000, 1, 4],
+  ])('%s', (_, cheap, batch, cost) => {
+    const { now, held } = server(50)
+    held.hold()
+    for (let left = cheap; left > 0;) left -= held.admit(left)
+    for (let count = 1; count > 0; now.time += 2) now.alive += cost * (count = held.admit(batch))
+    expect(now.alive).toBeGreaterThanOrEqual(80)
+    expect(now.alive).toBeLessThanOrEqual(80 + cost + 1e-6)
+  })
+})
+
+it('cheap commands need few measurements, however small their batches are', () => {
+  const { gauge, held } = server(50)
+  const read = vi.spyOn(gauge, 'read')
+  held.hold()
+  for (let i = 0; i < 10_000; i++) held.admit(1)
+  expect(read.mock.calls.length).toBeLessThan(20)
+})
+
 it('garbage at the start of a reader does not raise what it may keep', async () => {
   const { now, held, waitsAfter } = server(50)
   now.garbage = 35

@@ -12,14 +12,15 @@ export interface Setup {
   readonly peers: Readonly<Record<string, string>>
   readonly kind: 'table' | 'Map' | 'object'
   readonly grows: boolean
+  readonly rowsPerCommand: number
 }
 
 type Rows = Table<number, string> | Map<number, string> | Record<number, string>
 
-const { id, directory, peers, kind, grows } = JSON.parse(process.argv[2]!) as Setup
+const { id, directory, peers, kind, grows, rowsPerCommand } = JSON.parse(process.argv[2]!) as Setup
 
 /** Together they take 60 MB. */
-const [ROWS, ROW_BYTES, ROWS_PER_COMMAND] = [1200, 50_000, 10]
+const [ROWS, ROW_BYTES] = [1200, 50_000]
 
 function withRow(rows: Rows, key: number, text: string): Rows {
   if (kind === 'table') return (rows as Table<number, string>).with(key, text)
@@ -28,7 +29,7 @@ function withRow(rows: Rows, key: number, text: string): Rows {
 
 /** The handler makes the rows, so that commands are faster than any reader of the state. */
 function apply(rows: Rows, { first, round }: { first: number; round: number }): [Rows, number] {
-  for (let key = first; key < first + ROWS_PER_COMMAND; key++)
+  for (let key = first; key < first + rowsPerCommand; key++)
     rows = withRow(rows, key, Buffer.alloc(ROW_BYTES, `${round} ${key} `).toString('latin1'))
   return [rows, round]
 }
@@ -64,7 +65,7 @@ async function readRest(backup: AsyncIterator<Uint8Array>): Promise<string> {
 const ORDERS: Record<string, () => unknown> = {
   async write() {
     round++
-    const firsts = Array.from({ length: ROWS / ROWS_PER_COMMAND }, (_, i) => i * ROWS_PER_COMMAND)
+    const firsts = Array.from({ length: ROWS / rowsPerCommand }, (_, i) => i * rowsPerCommand)
     await Promise.all(firsts.map((first) => node.apply({ type: 'set', first, round })))
   },
   round: () => node.read({ type: 'round' }),

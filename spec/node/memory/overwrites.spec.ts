@@ -10,12 +10,13 @@ import type { Setup } from './overwriteProcess.ts'
 const temporary = temporaryDirectories()
 
 /** Returns a function that starts the voter `a` or the learner `b` with a heap of so many MiB. */
-async function servers(kind: Setup['kind'], grows: boolean) {
+async function servers(kind: Setup['kind'], grows: boolean, rowsPerCommand = 10) {
   const root = temporary()
   const [a, b] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`)
   const program = compile('spec/node/memory/overwriteProcess.ts', { rxraft: 'sources' })
   return (id: Setup['id'], heap: number) => {
-    const setup: Setup = { id, directory: join(root, id), peers: { a: a!, b: b! }, kind, grows }
+    const peers = { a: a!, b: b! }
+    const setup: Setup = { id, directory: join(root, id), peers, kind, grows, rowsPerCommand }
     const line = [process.execPath, `--max-old-space-size=${heap}`, program, JSON.stringify(setup)]
     // A crash must leave no core dump.
     const child = new Child('sh', ['-c', 'ulimit -c 0 && exec "$@"', 'sh', ...line])
@@ -45,6 +46,16 @@ describe('a server with 60 MB of rows in a heap of 128 MiB survives that they ar
   for (const [i, [kind, reader, grows, outcome]] of cases.entries())
     it(`in a ${kind}, during a ${reader}, with grows: ${grows}`, i ? LONG : {}, async () => {
       const a = (await servers(kind, grows))('a', 128)
+      expect(await a('write', reader, 'write', 'write', 'outcome')).toBe(outcome)
+      expect(await a('round')).toBe('3')
+    })
+
+  for (const [reader, outcome] of [
+    ['snapshot', 'whole'],
+    ['backup', 'no-space'],
+  ] as const)
+    it(`by commands of 6 MB each, during a ${reader}`, LONG, async () => {
+      const a = (await servers('table', false, 120))('a', 128)
       expect(await a('write', reader, 'write', 'write', 'outcome')).toBe(outcome)
       expect(await a('round')).toBe('3')
     })
