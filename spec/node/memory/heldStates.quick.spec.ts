@@ -60,6 +60,7 @@ describe('the machine waits before costly commands take more than one of them be
     ['one after another', 0, 1, 4],
     ['in one batch', 0, 1000, 4],
     ['in batches of four', 0, 4, 7],
+    ['in one batch, after a few cheap ones', 3, 1000, 4],
     ['that each take little', 0, 1000, 0.1],
     ['one after another, after many cheap ones', 5000, 1, 4],
   ])('%s', (_, cheap, batch, cost) => {
