@@ -16,11 +16,6 @@ export const REASONS: readonly Reason[] = [
       'after a failed read, libsql 0.5.29 finds a broken page, or at times goes on with another one',
   },
   {
-    cells: /^sqlite (send ENOSPC peer rename identity\.new|first ENOSPC backup write failures) #1$/,
-    violations: ['misnamed'],
-    reason: 'SQLite only says "disk I/O error", and the space can be back before the node looks',
-  },
-  {
     cells: /^sqlite \w+ running app\.db-shm (cut|empty)$/,
     violations: ['crash'],
     reason: 'SQLite maps this file into memory, so the system ends the process with SIGBUS',

@@ -19,3 +19,6 @@ export function lackOf(error: unknown): Resource | undefined {
 }
 
 export const isFull = (error: unknown): boolean => lackOf(error) === 'space'
+
+/** SQLite has the same words for a broken disk, a quota, a sync without space, and an index of its WAL that cannot grow. */
+export const mayBeFull = (error: unknown): boolean => /disk I\/O error/.test(messageOf(error))

@@ -1,15 +1,21 @@
 import { isVersionOfSeal } from '../additions/levels/levels.ts'
 import type { Difference } from '../comparison/state/comparison.ts'
 import { messageOf } from '../support/messageOf.ts'
-import { isFull } from './lackOf.ts'
+import { isFull, mayBeFull } from './lackOf.ts'
 import { RaftError, type Outcome } from './raftError.ts'
 import type { Index, NodeId } from '../types.ts'
+
+const FAILED_OR_FULL =
+  'SQLite says this if a disk fails, and also if it was full for a moment. Check the disk and its free space'
 
 /** Equal disks fill at the same entry, which is seldom to blame. */
 function remedyFor(reason: string, entry: Index | undefined): string {
   const [first, condition] = isFull(reason)
     ? ['Free space on its disk', `Only if entry ${entry} alone fills every disk again`]
-    : ['Remove the cause', `If entry ${entry} stops every server`]
+    : [
+        mayBeFull(reason) ? FAILED_OR_FULL : 'Remove the cause',
+        `If entry ${entry} stops every server`,
+      ]
   const restart = `${first}, and start this server again`
   if (entry === undefined) return restart
   return `${restart}. ${condition}, start all with the option failEntries: [${entry}]`

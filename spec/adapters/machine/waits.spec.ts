@@ -1,3 +1,4 @@
+import { existsSync, symlinkSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { Waits } from '../../../adapters/machine/sqlite/files/waits.ts'
 import { temporaryPath } from './support.ts'
@@ -17,3 +18,18 @@ it.each([
   const outcome = await new Waits(temporaryPath()).run(step).catch(() => 'failed')
   expect([outcome, tries]).toEqual(expected)
 })
+
+it.skipIf(!existsSync('/dev/full'))(
+  'repeats a step if the disk has space again right after the first probe',
+  async () => {
+    const path = temporaryPath()
+    // The probe removes this link, so only the first one finds a full disk.
+    symlinkSync('/dev/full', `${path}-probe`)
+    let tries = 0
+    const step = () => {
+      if (++tries === 1) throw failure({ code: 'SQLITE_IOERR_WRITE' })
+      return 'done'
+    }
+    expect([await new Waits(path).now(step), tries]).toEqual(['done', 2])
+  },
+)

@@ -1,6 +1,6 @@
 // Tells a passing shortage of this server from its other faults.
 import type { Resource } from '../../../../lib/protocol/state.ts'
-import { isFull, lackOf } from '../../../../lib/protocol/errors/lackOf.ts'
+import { isFull, lackOf, mayBeFull } from '../../../../lib/protocol/errors/lackOf.ts'
 import { probeDescriptors, probeSpace } from '../../../disk/blocking.ts'
 import { messageOf } from '../errors.ts'
 
@@ -11,8 +11,9 @@ const ENOUGH_BYTES = 256 << 10
 
 /** SQLite does not say why it cannot open a file, and opens it for reading if only its second try succeeds. */
 const CANNOT_OPEN = /unable to open (database|connection)|readonly database|cannot start a thread/i
-/** SQLite also says this for a quota, and if the index of its WAL cannot grow. */
-const CANNOT_WRITE = /disk I\/O error/
+
+/** Space can be back before the next question about an error, so a probe that has explained it stands. */
+const foundFull = new WeakSet<object>()
 
 /** Whether a lack of descriptors can explain the error. */
 const mayLackDescriptors = (error: unknown): boolean =>
@@ -32,10 +33,11 @@ export const mayHaveLacked = (error: unknown): boolean =>
 
 /** Returns what the database at `path` lacks, if that explains the error. Call it before anything frees space. */
 export function lackBehind(error: unknown, path: string): Resource | undefined {
-  const message = messageOf(error)
-  if (isFull(error)) return 'space'
+  if (isFull(error) || foundFull.has(Object(error) as object)) return 'space'
   if (mayLackDescriptors(error) && lackOf(probeDescriptors(ENOUGH_DESCRIPTORS)) !== undefined)
     return 'descriptors'
-  const isVague = CANNOT_OPEN.test(message) || CANNOT_WRITE.test(message)
-  return isVague && isFull(probeSpace(`${path}-probe`, ENOUGH_BYTES)) ? 'space' : undefined
+  const isVague = CANNOT_OPEN.test(messageOf(error)) || mayBeFull(error)
+  if (!isVague || !isFull(probeSpace(`${path}-probe`, ENOUGH_BYTES))) return undefined
+  foundFull.add(Object(error) as object)
+  return 'space'
 }

@@ -146,6 +146,17 @@ describe('a durable machine that fails or is slow', () => {
     )
   })
 
+  it('names both causes of an error that SQLite leaves vague', async () => {
+    const apply = (): never => {
+      throw new Error('cannot checkpoint app.db: disk I/O error')
+    }
+    const a = servers.add().start(() => ({ apply }))
+    await expect(a.append('x')).rejects.toMatchObject({ code: 'stopped' })
+    expect(String(await a.failure)).toContain(
+      'if a disk fails, and also if it was full for a moment. Check the disk and its free space, and start this server again',
+    )
+  })
+
   it('is not closed if it cannot open', async () => {
     const close = vi.fn()
     const a = servers.add().start(() => ({ open: fail, close }))
