@@ -1,5 +1,5 @@
 import { existsSync, symlinkSync, writeFileSync } from 'node:fs'
-import { expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { Checkpointer } from '../../../adapters/machine/sqlite/files/checkpointer.ts'
 import { loadDriver, type Driver } from '../../../adapters/machine/sqlite/drivers.ts'
 import { Waits } from '../../../adapters/machine/sqlite/files/waits.ts'
@@ -29,6 +29,30 @@ it.skipIf(!existsSync('/dev/full')).each([
   const checkpointer = new Checkpointer({ module } as Driver, path, new Waits(path))
   expect(await checkpointer.run('passive').catch(String)).toEqual(expected)
   await checkpointer.close()
+})
+
+describe.each(drivers)('%s', (name) => {
+  it.each(['before the copy', 'after the copy', 'in the check'])(
+    'leaves no reader open after a checkpoint that fails %s',
+    async (moment) => {
+      const { path, transact } = await opened(name)
+      await transact(TABLE)
+      const faults = new Set([moment])
+      const pass = (now: string) =>
+        faults.delete(now) ? Promise.reject(new Error('EIO')) : Promise.resolve()
+      const checkpointer = new Checkpointer(loadDriver(name), path, new Waits(path), {
+        copying: (copy) =>
+          pass('before the copy')
+            .then(copy)
+            .finally(() => pass('after the copy')),
+        check: () => pass('in the check'),
+      })
+      await expect(checkpointer.run('passive')).rejects.toThrow('EIO')
+      await transact('insert into t values (1, 1)')
+      expect(await checkpointer.run('truncate')).toMatchObject({ busy: 0, log: 0 })
+      await checkpointer.close()
+    },
+  )
 })
 
 it('a driver is looked up only once, because a deploy may remove it', () => {

@@ -74,12 +74,20 @@ export class Checkpointer {
     const copy = async (how: Mode) =>
       (await this.#call('all', `pragma wal_checkpoint(${how})`))[0] as unknown as Frames
     const checkpoint = (how: Mode) => this.copyCheck?.copying?.(() => copy(how)) ?? copy(how)
-    if (this.copyCheck === undefined) return checkpoint(mode)
-    // While a reader is open, no writer starts the WAL anew.
-    await this.#call('read')
-    const frames = await checkpoint('passive')
-    await this.copyCheck.check(frames).finally(() => this.#call('end'))
+    const { copyCheck } = this
+    if (copyCheck === undefined) return checkpoint(mode)
+    const frames = await this.#whileReading(async () => {
+      const copied = await checkpoint('passive')
+      await copyCheck.check(copied)
+      return copied
+    })
     return mode === 'truncate' && frames.log === frames.checkpointed ? checkpoint(mode) : frames
+  }
+
+  /** While a reader is open, no writer starts the WAL anew. A failed call has closed it together with its thread. */
+  async #whileReading<T>(work: () => Promise<T>): Promise<T> {
+    await this.#call('read')
+    return work().finally(() => this.#thread && this.#call('end'))
   }
 
   /**
