@@ -46,6 +46,6 @@ export function checksOf(paths: readonly string[], seed: number): Check[] {
       inputs: (it) => it.reachedFrom('tools/mutants/index.ts'),
     })),
     tool('deploys', 'npm run deploys'),
-    tool('disks', 'npm run disks -- --results "$PROGRESS"'),
+    tool('disks', `npm run disks -- --seed ${seed} --results "$PROGRESS"`),
   ]
 }
