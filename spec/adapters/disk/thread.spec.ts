@@ -93,7 +93,9 @@ it('a thread runs appends and other calls in the order in which they are made', 
   const files = fileSystemOn(thread)
   const path = directory()
   const open = (name: string) => files.open(`${path}/${name}`, O_RDWR | O_CREAT)
+  const started = once(process, 'worker') as Promise<[Worker]>
   const [log, end] = [await open('log'), await open('end')]
+  const [worker] = await started
   let size = 0
   const appendOne = () => {
     const followUp = { fd: end, text: String(++size) }
@@ -101,11 +103,22 @@ it('a thread runs appends and other calls in the order in which they are made', 
   }
   const sizeIs = async (expected: number) =>
     expect(await ask(thread, 'fstat', log)).toMatchObject({ size: expected })
-  for (const round of ['a', 'aa', 'as', 'sa', 'asa', 'aas', 'a', 'a', 'ssaa'].flatMap((it) => [
-    it,
-    it,
-  ])) {
-    const calls = Promise.all([...round].map((call) => (call === 'a' ? appendOne() : sizeIs(size))))
+  const call = (round: string) =>
+    Promise.all([...round].map((name) => (name === 'a' ? appendOne() : sizeIs(size))))
+  // The thread cannot pass a message that it lacks, so it reads no later append before all are made.
+  const callWithLateMessages = (round: string) => {
+    const held: unknown[] = []
+    const posted = vi.spyOn(worker, 'postMessage').mockImplementation((it) => void held.push(it))
+    const calls = call(round)
+    posted.mockRestore()
+    for (const message of held) worker.postMessage(message)
+    return calls
+  }
+  const rounds = ['a', 'aa', 'as', 'sa', 'asa', 'aas', 'a', 'a', 'ssaa']
+  for (const begin of rounds.flatMap((round) =>
+    [call, call, callWithLateMessages].map((how) => () => how(round)),
+  )) {
+    const calls = begin()
     const onEnd = vi.fn()
     calls.then(onEnd, onEnd)
     // A lost call never ends.
