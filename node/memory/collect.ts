@@ -10,6 +10,8 @@ export interface Generations {
   readonly capacity: number
   /** What the old generation can still take. */
   readonly room: number
+  /** What its pages take beyond their objects. */
+  readonly gaps: number
   /** A whole young generation would not fit, so V8 makes a full collection whenever that fills. */
   readonly isTight: boolean
 }
@@ -19,7 +21,7 @@ export interface Collector {
   read(): Generations
   /** Resolves after the next full collection. `eager` begins one, in small steps. `lazy` does so after up to 20 s. */
   next(when: 'eager' | 'lazy'): Promise<unknown>
-  /** Ends the running collection in one pause, and frees what it has kept. */
+  /** Collects in one pause, which also frees what a running collection has kept, and compacts the heap. */
   finish(): void
 }
 

@@ -3,16 +3,19 @@ import type { Collector } from './collect.ts'
 
 export const collectorOfProcess = (limit: number): Collector => ({
   read() {
-    let [young, unused, capacity, room] = [0, 0, 0, limit]
+    let [young, unused, capacity, room, gaps] = [0, 0, 0, limit, 0]
     for (const space of process.getBuiltinModule('node:v8').getHeapSpaceStatistics()) {
       if (space.space_name === 'new_space') {
         unused = space.space_available_size
         capacity = unused + space.space_used_size
       }
       if (space.space_name.startsWith('new_')) young += space.space_used_size
-      else room -= space.space_size
+      else {
+        room -= space.space_size
+        gaps += space.space_size - space.space_used_size
+      }
     }
-    return { young, capacity, room, isTight: young + unused > room }
+    return { young, capacity, room, gaps, isTight: young + unused > room }
   },
   next,
   finish,

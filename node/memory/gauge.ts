@@ -4,6 +4,7 @@ import type { State } from '../../lib/protocol/state.ts'
 import { chargedBytes, containerBytes, heapLimit } from '../../lib/support/memory.ts'
 import { collectSoon } from './collect.ts'
 import { collectorOfProcess } from './collector.ts'
+import { gapCloser } from './gaps.ts'
 
 /** Bytes of JavaScript's heap, and of the whole process with its buffers. */
 export interface Sizes {
@@ -26,6 +27,8 @@ export interface Gauge {
   read(): Usage
   /** Resolves after a full collection of garbage. `lazy` waits up to 20 s for one that V8 begins by itself. */
   collect(when: 'eager' | 'lazy'): Promise<unknown>
+  /** Compacts the heap if gaps, which `read` does not count as heap, could end the process. */
+  closeGaps(): void
 }
 
 /** What Node.js needs beside heap and buffers: stacks, threads and the allocator. */
@@ -104,6 +107,7 @@ export function gaugeOfProcess(processes = () => 1): Gauge | undefined {
         when === 'eager' ? collectSoon(collector) : collector.next(when),
         isNear && other?.collect(),
       ]),
+    closeGaps: gapCloser(limits.heap, collector),
   }
 }
 

@@ -127,6 +127,7 @@ export class MemoryWatch {
     const usage = this.gauge.read()
     const applied = this.server.applied()
     if (applied === undefined) return this.#emit(usage, this.#latest.applied)
+    this.gauge.closeGaps()
     this.#perEntry = Math.min(this.#perEntry, this.#addedPerEntry(usage, applied))
     const isApplying = applied !== this.#alive.applied
     if (isApplying) this.#chooseLevel({ ...usage, heap: usage.heap + usage.young })

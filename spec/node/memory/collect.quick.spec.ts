@@ -24,6 +24,7 @@ it.each<[string, (ms: number) => boolean, (ms: number) => number, string]>([
       young: youngMiB(Date.now()) * 2 ** 20,
       capacity: 16 * 2 ** 20,
       room: 9 * 2 ** 20,
+      gaps: 0,
     }),
     next(when) {
       if (when === 'eager') note('begun')

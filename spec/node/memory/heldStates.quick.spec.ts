@@ -21,6 +21,7 @@ function server(alive: number) {
       Object.assign(now, { garbage: 0, collections: now.collections + 1 })
       return Promise.resolve()
     },
+    closeGaps: () => undefined,
   }
   const held = new HeldStates(gauge, { now: () => now.time })
   /** Asks as the machine does, and resolves with whether it still waits after this time. */

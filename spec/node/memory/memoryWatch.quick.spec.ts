@@ -27,6 +27,7 @@ function watching(at: (second: number) => Moment, canRefuse = true) {
   const second = () => (performance.now() - start) / 1000
   const collections = { eager: 0, lazy: 0 }
   let collectedAt = -1
+  const closeGaps = vi.fn()
   const gauge: Gauge = {
     limits: { heap: 100 * MIB, container: 1000 * MIB },
     read() {
@@ -40,6 +41,7 @@ function watching(at: (second: number) => Moment, canRefuse = true) {
       await new Promise((done) => setTimeout(done, when === 'eager' ? 50 : 1000))
       collectedAt = second()
     },
+    closeGaps,
   }
   const watch = new MemoryWatch(gauge, {
     applied: () => now().applied,
@@ -53,7 +55,7 @@ function watching(at: (second: number) => Moment, canRefuse = true) {
   const running = watch.reading$.subscribe((it) => readings.push({ ...it, second: second() }))
   onTestFinished(() => (running.unsubscribe(), void vi.useRealTimers()))
   const pass = (seconds: number) => vi.advanceTimersByTimeAsync(1000 * seconds)
-  return { watch, readings, collections, pass, running }
+  return { watch, readings, collections, closeGaps, pass, running }
 }
 
 const busy = (second: number) => Math.floor(100 * second)
@@ -229,4 +231,10 @@ it('a watch leaves no timer behind', async () => {
   running.unsubscribe()
   await pass(0.1)
   expect(vi.getTimerCount()).toBe(0)
+})
+
+it('a server watches the gaps of its heap before its memory is high', async () => {
+  const { closeGaps, pass } = watching((s) => ({ alive: 55, applied: busy(s) }))
+  await pass(1)
+  expect(closeGaps).toHaveBeenCalled()
 })

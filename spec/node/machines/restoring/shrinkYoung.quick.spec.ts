@@ -22,6 +22,7 @@ it.each<[string, number, number, number[], number[]]>([
       room: rooms[++chunk]! * MIB,
       capacity: capacity * MIB,
       young: 0,
+      gaps: 0,
       isTight: false,
     }),
     finish: () => void collected.push(rooms[chunk]!),
