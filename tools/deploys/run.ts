@@ -145,8 +145,9 @@ async function verdictOf(retired: readonly Pod[], traffic: Traffic) {
       problems.push(`${settings.host} ended with ${String(exits[i])}: ${log}`)
   }
   for (const pod of traffic.serving) {
-    if (!isDeepStrictEqual(await pod.list('order'), orders))
-      problems.push(`${pod.settings.host} does not have each order once`)
+    const found = await pod.list('order')
+    if (!isDeepStrictEqual(found, orders))
+      problems.push(`${pod.settings.host} does not have each order once: ${oddOnes(orders, found)}`)
   }
   return {
     problems,
@@ -157,6 +158,13 @@ async function verdictOf(retired: readonly Pod[], traffic: Traffic) {
     exports: effects.exported.length,
     exportsGivenBack: retired.reduce((sum, { jobs }) => sum + jobs.size, 0),
   }
+}
+
+/** Names them, so that a lost order can be told from one whose call has failed. */
+function oddOnes(sent: readonly number[], found: readonly number[]): string {
+  const missing = sent.filter((id) => !found.includes(id))
+  const surplus = found.filter((id, i) => found.indexOf(id) !== i || !sent.includes(id))
+  return JSON.stringify({ missing, surplus })
 }
 
 async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
